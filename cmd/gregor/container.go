@@ -12,6 +12,7 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"gregor/broker"
 	"gregor/broker/config"
 	"gregor/cmd/gregor/internal/serve"
 	"gregor/cmd/gregor/internal/serve/kafkaenv"
@@ -97,12 +98,32 @@ func (o *options) addVolume(layers []config.Layer, container *kafkaenv.Container
 	if container == nil || o.dev && !o.kafkaEnv { // --dev then chooses a temporary directory
 		return layers
 	}
+	o.defaultVolume = logDirsOf(layers) == ""
 	values := map[string]string{"log.dirs": container.DataDir(o.kafkaEnv)}
 	layers = append(layers, config.Layer{Origin: "the image", Values: values})
 	if !o.dev {
 		container.WarnOfOwnLayer(config.Merge(layers...), logger)
 	}
 	return layers
+}
+
+// checkOtherVolumes refuses to start a new, open broker in the default directory beside secured data. The settings file
+// that named that data is then missing, and the new broker would take its clients.
+func (o *options) checkOtherVolumes(layers []config.Layer, environ []string) error {
+	namedFile := o.file != "" && !o.fileIsMounted
+	if !o.defaultVolume || namedFile || o.dev {
+		return nil
+	}
+	own := logDirsOf(layers)
+	for _, dir := range kafkaenv.InImage(environ).DataElsewhere(own) {
+		other := config.Layer{Origin: "the image", Values: map[string]string{"log.dirs": dir}}
+		tools := broker.MetadataTools{Layers: append([]config.Layer{other}, layers...)}
+		if tools.LacksProtection(context.Background()) {
+			return fmt.Errorf("%s has a broker's data, but the settings file that secured it is missing; mount it again, "+
+				"or set GREGOR_LOG_DIRS=%s for a new, empty broker", dir, own)
+		}
+	}
+	return nil
 }
 
 func logDirsOf(layers []config.Layer) string {

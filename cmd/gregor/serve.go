@@ -116,6 +116,9 @@ func runServe(o *options, s streams) error {
 	} else if err := refuseTemporaryData(layers); err != nil {
 		return wrongSetting{err}
 	}
+	if err := o.checkOtherVolumes(layers, s.environ); err != nil {
+		return wrongSetting{err}
+	}
 	dirs := dataDirs(layers)
 	raiseFileLimit(logger)
 	status := &systemdStatus{notify: func(state string) { notifySystemd(state, logger) }}

@@ -44,6 +44,7 @@ type options struct {
 
 	fileHadSettings bool // when it was last read
 	fileIsMounted   bool // it was found in the container, and not named by a flag
+	defaultVolume   bool // no setting names the data directory in the container
 	advice          suggestions
 }
 

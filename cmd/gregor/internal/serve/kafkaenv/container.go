@@ -3,6 +3,7 @@ package kafkaenv
 import (
 	"cmp"
 	"fmt"
+	"io/fs"
 	"log/slog"
 	"maps"
 	"os"
@@ -189,6 +190,30 @@ func (c *Container) otherVolumes() (dirs []string) {
 		dirs = append(dirs, "/kafka/kafka-logs") // without the host name, which changes with each container
 	}
 	return dirs
+}
+
+// DataElsewhere returns the directories on the container's volumes that have gregor's metadata. It returns none if dir
+// has data itself, or if a variable has chosen it.
+func (c *Container) DataElsewhere(dir string) (dirs []string) {
+	if c.hasData(dir) || lookup(c.environ, dataDirVariable) != "" {
+		return nil
+	}
+	kernelMount := regexp.MustCompile(`^/($|(proc|sys|dev)(/|$))`)
+	for point := range c.mounts {
+		if kernelMount.MatchString(point) {
+			continue
+		}
+		for _, below := range []string{"", "*", "*/*"} {
+			for _, name := range []string{"gregor-meta.db", "gregor-quorum"} {
+				found, _ := fs.Glob(os.DirFS(c.path(point)), filepath.Join(below, name)) // the pattern is valid
+				for _, file := range found {
+					dirs = append(dirs, filepath.Join(c.path(point), filepath.Dir(file)))
+				}
+			}
+		}
+	}
+	slices.Sort(dirs)
+	return slices.Compact(dirs)
 }
 
 // hasData also looks for partitions, so that the loss of one file does not lead to an empty directory elsewhere.

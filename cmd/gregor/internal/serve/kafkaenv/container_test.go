@@ -109,3 +109,20 @@ func TestBitnamiJAASFileAndAliases(t *testing.T) {
 		"gregor.jaas.config.file=/bitnami/kafka/config/kafka_jaas.conf", "message.max.bytes=7", "!ignored")
 	check(t, derive(t, files, "KAFKA_OPTS=-Djava.security.auth.login.config=/other"), "!gregor.jaas.config.file")
 }
+
+func TestDataElsewhere(t *testing.T) {
+	for _, c := range []struct{ files, environ, want string }{
+		{files: "/data/gregor-meta.db", want: "/data"},
+		{files: "/data/logs/gregor-quorum/raft.db", want: "/data/logs"},
+		{files: "/data/kafka/logs/gregor-meta.db", want: "/data/kafka/logs"},
+		{files: "/data/meta.properties"}, // only Kafka has written there
+		{files: "/unmounted/gregor-meta.db"},
+		{files: "/data/gregor-meta.db " + volumeDir + "/meta.properties"},
+		{files: "/data/gregor-meta.db", environ: "KAFKA_DATA_DIR=" + volumeDir},
+	} {
+		in := container(t, "/data", c.files, c.environ)
+		if got := strings.Join(in.DataElsewhere(volumeDir), " "); got != in.path(c.want) {
+			t.Errorf("%+v: got %q", c, got)
+		}
+	}
+}
