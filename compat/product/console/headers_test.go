@@ -56,11 +56,12 @@ func deadLetters(t *testing.T, b *browser, broker *harness.Broker) {
 	b.seeHeader("kafka_dlt-original-offset", "48213 00 00 00 00 00 00 bc 55")
 	b.seeHeader("kafka_dlt-original-timestamp", written.In(tokyo).Format(time.DateTime))
 	b.seeHeader("__connect.errors.offset", "1234")
-	b.see("Listener failed;\n\tthe invoice", failure, "33 lines", "3 of 7 headers")
+	b.see("Listener failed;\n\tthe invoice", failure, "33 lines", "Show all headers")
+	b.miss("of 7 headers")
 	b.miss("invoke0")
 	b.audit("dead-letters")
 
-	// A list has only the beginning of the longest trace, and none of the headers after it.
+	// A list has only the beginning of the longest trace.
 	b.follow("Show all headers")
 	b.seeHeader("kafka_dlt-original-partition", "2 00 00 00 02")
 	eval[bool](b, `document.querySelector(".headers details").open = true`)
