@@ -3,6 +3,7 @@ package integration_test
 import (
 	"strings"
 	"testing"
+	"time"
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 
@@ -68,4 +69,27 @@ func TestExplanationNamesAPartitionWithoutAnOffset(t *testing.T) {
 
 	kafkatest.Do[*kmsg.OffsetCommitResponse](c, 8, kafkatest.OffsetCommitRequest("costs", "payments", 2, 1))
 	await(f.Broker, "costs", "there is nothing to read")
+}
+
+func TestExplanationNamesPartitionsThatTheAssignmentMisses(t *testing.T) {
+	t.Parallel()
+	f := startGroupExplainer(t)
+	c := f.Dial()
+	c.CreateTopic("t", 2)
+	c.FindCoordinator("g")
+	f.AwaitCoordinators()
+	assign := func(group string, partitions ...int32) {
+		a := kmsg.ConsumerMemberAssignment{Topics: []kmsg.ConsumerMemberAssignmentTopic{{Topic: "t", Partitions: partitions}}}
+		sync := kafkatest.SyncRequest(c.Join(9, kafkatest.JoinRequest(group, "")), group, string(a.AppendTo(nil)))
+		kafkatest.WantCode(t, group, kafkatest.Do[*kmsg.SyncGroupResponse](c, 5, sync).ErrorCode, nil)
+	}
+	assign("whole", 0, 1)
+	assign("half", 0)
+	f.ahead.Store(int64(time.Minute))
+	if e := await(f.Broker, "half", "subscribes to t-1, which no member has"); e.Verdict != groupexplain.Unknown {
+		t.Errorf("the group is %s: %q", e.Verdict, e.Summary)
+	}
+	if e := await(f.Broker, "whole"); len(e.Notes) > 0 {
+		t.Errorf("a whole assignment has the notes %q", e.Notes)
+	}
 }

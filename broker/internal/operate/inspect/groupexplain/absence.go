@@ -115,7 +115,8 @@ func (f *facts) judgeUnread(p *groupview.Partition, lead string, failed int64) f
 	if stalled-restarting < commit.Rhythm.Patience() {
 		return o
 	}
-	o.reason += fmt.Sprintf(", and records have waited in %s-%d for %s", p.Topic, p.Partition, prose.Duration(stalled))
+	o.reason += fmt.Sprintf(", and records have waited in %s-%d for %s",
+		p.Topic, p.Partition, f.flows[key(p)].waitText(stalled))
 	o.urgency, o.unread = warning, p.Topic
 	if f.view.Type != shareType && !commit.Rhythm.Established() && failed < commit.At && !f.leftWhileStuck(p) {
 		o.urgency = note

@@ -9,6 +9,7 @@ import (
 	"gregor/broker/group"
 	"gregor/broker/internal/coordinator/groupcoord/grouphistory"
 	"gregor/broker/internal/coordinator/groupcoord/lag"
+	"gregor/broker/internal/core/prose"
 	"gregor/broker/internal/core/relay"
 	"gregor/broker/internal/operate/inspect/groupview"
 	"gregor/broker/internal/replication/replica"
@@ -43,6 +44,14 @@ type flow struct {
 	waited             time.Duration // since the next record to read arrived
 	unseen             bool          // that record was there at the first look, so it may have waited longer
 	produced, finished *float64      // in records per second; finished is only for share groups
+}
+
+// waitText puts a wait of the next record into words.
+func (f flow) waitText(waited time.Duration) string {
+	if f.unseen {
+		return "at least " + prose.Duration(waited)
+	}
+	return prose.Duration(waited)
 }
 
 // NewArrivals returns an empty memory. now is the wall clock.

@@ -62,6 +62,7 @@ func (f *facts) judgeAll(names namer) []judged {
 			c.LastHeartbeat = new(f.now().Add(-m.Silent).Truncate(time.Millisecond))
 		}
 		o := f.withSubscription(m.ID, f.judgeMember(m, byMember[m.ID]))
+		o = f.coverage.correct(m.ID, o)
 		if o.verdict == Gone && slices.ContainsFunc(byMember[m.ID], f.isOverdue) {
 			o.urgency = warning
 		}

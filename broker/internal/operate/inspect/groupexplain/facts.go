@@ -36,6 +36,7 @@ type facts struct {
 	// expression. Both are by member id.
 	missing     map[string][]string
 	patterns    map[string]string
+	coverage    coverage
 	mayDescribe func(topic string) bool
 
 	// Other brokers have to be asked for these.
@@ -70,7 +71,15 @@ func (c Config) newFacts(caller relay.Caller, v groupcoord.View) *facts {
 		unreadable: make(map[string]bool), missing: make(map[string][]string), patterns: make(map[string]string),
 		mayDescribe: func(topic string) bool { return req.May(api.Describe, api.Topic(topic)) },
 	}
-	members, _ := v.Members()
+	members, assignor := v.Members()
+	if s := v.Summary(); s.Type == "classic" && s.State == "Stable" && f.isSettled(assignor) {
+		f.coverage = compareAssignment(members, func(name string) int32 {
+			if t := c.Catalog.ByName(name); t != nil && f.mayDescribe(name) {
+				return int32(len(t.Partitions()))
+			}
+			return 0
+		})
+	}
 	for _, m := range members {
 		f.noteSubscription(m, c.Catalog)
 		if m.Unreadable {

@@ -12,7 +12,7 @@ import (
 // minRepeats is how often members must have gone before that counts as a pattern.
 const minRepeats = 3
 
-// crashLoop reports whether consumers keep starting and stopping while a record waits and no offset moves. Such a
+// crashLoop reports whether consumers keep starting and stopping while a record waits and its offset stays. Such a
 // group has no members most of the time, but starting it again does not help.
 func (f *facts) crashLoop() (worst finding, ok bool) {
 	if len(f.History.Rebalances) < minRepeats || f.view.Type == shareType {
@@ -33,6 +33,9 @@ func (f *facts) crashLoop() (worst finding, ok bool) {
 	for _, commit := range f.commits {
 		stalled = min(stalled, f.since(commit.Moved))
 	}
+	if p := worst.stalledIn; p != nil {
+		stalled = max(stalled, f.stuckBesideProgress(p))
+	}
 	var stops int
 	var sinceLast time.Duration
 	for _, r := range f.History.Rebalances {
@@ -46,6 +49,22 @@ func (f *facts) crashLoop() (worst finding, ok bool) {
 	}
 	worst.reason = fmt.Sprintf(". Consumers have started and stopped at least %d times without progress", stops)
 	return f.locate(worst, partitions), true
+}
+
+// stuckBesideProgress returns for how long consumers have been stuck in p while they may have advanced in the rest of
+// its topic, as they do between two crashes on one record. It is 0 unless a running member would be called stuck too.
+func (f *facts) stuckBesideProgress(p *groupview.Partition) time.Duration {
+	active := f.activeFor()
+	if f.judgePartition(p, active).verdict != Stuck {
+		return 0
+	}
+	stalled := min(f.stalled(p), active)
+	for at, commit := range f.commits {
+		if at.Topic != p.Topic { // the group may have left the topic of p
+			stalled = min(stalled, f.since(commit.Moved))
+		}
+	}
+	return stalled
 }
 
 // rebalanceFix returns the advice for the way in which members have gone most often of late, if there is a pattern.

@@ -39,7 +39,8 @@ func (f *facts) locate(o finding, partitions []*groupview.Partition) finding {
 			suspects = append(suspects, other)
 		}
 	}
-	waited := prose.Duration(f.flows[key(p)].waited)
+	flow := f.flows[key(p)]
+	waited := flow.waitText(flow.waited)
 	if len(suspects) > 1 {
 		o.reason = fmt.Sprintf("records have waited for %s. Only the consumer's log can tell whether it has stopped in %s%s",
 			waited, alternatives(suspects), o.reason)

@@ -36,8 +36,8 @@ func (f *facts) explanation() Explanation {
 		Consumers:  consumers[:min(len(consumers), MaxConsumers)], ConsumerCount: len(consumers),
 		Rebalances: n.rebalances(), RebalanceCount: f.History.Count,
 		Incidents: n.events(f.History.Incidents), Silent: f.silent,
-		Notes: slices.Concat(backlogNotes(f.backlog), f.subscriptionNotes(), n.streamsNotes(), f.retentionNotes(),
-			f.gapNotes(), f.uncommittedNotes(), f.abortedNotes()),
+		Notes: slices.Concat(backlogNotes(f.backlog), f.subscriptionNotes(), f.coverage.notes(), n.streamsNotes(),
+			f.retentionNotes(), f.gapNotes(), f.uncommittedNotes(), f.abortedNotes()),
 	}
 	slices.Reverse(e.Incidents)
 

@@ -5,7 +5,6 @@ import (
 	"fmt"
 	"maps"
 	"slices"
-	"strings"
 	"time"
 
 	"gregor/broker/group"
@@ -40,13 +39,18 @@ func hasUncommitted(v groupcoord.View) bool {
 	return false
 }
 
-// addUncommitted finds for how long records have waited in the assigned partitions without a commit.
-func (c Config) addUncommitted(ctx context.Context, caller relay.Caller, f *facts) {
-	assigned := f.Loaded.Wall
+// assignedAt returns when the last rebalance ended, or else when the group was loaded.
+func (f *facts) assignedAt() int64 {
 	if n := len(f.History.Rebalances); n > 0 {
 		last := &f.History.Rebalances[n-1]
-		assigned = last.Began.Wall + last.Took.Milliseconds()
+		return last.Began.Wall + last.Took.Milliseconds()
 	}
+	return f.Loaded.Wall
+}
+
+// addUncommitted finds for how long records have waited in the assigned partitions without a commit.
+func (c Config) addUncommitted(ctx context.Context, caller relay.Caller, f *facts) {
+	assigned := f.assignedAt()
 	if f.History.Current() != nil || f.since(assigned) < seekTime {
 		return
 	}
@@ -96,13 +100,36 @@ func (f *facts) judgeUncommitted(p *groupview.Partition, name string) finding {
 		o.weak = true
 		return o
 	}
-	o.reason += ", where records have waited for " + prose.Duration(waited)
+	o.reason += ", where records have waited for at least " + prose.Duration(waited)
 	o.urgency = note
 	if waited >= firstPatience {
 		o.verdict, o.urgency = Stuck, warning
 		o.reason += ". " + pauseOrHang
 	}
 	return o
+}
+
+// leftOut names the partitions that have records but no commit, and counts those records.
+func leftOut(partitions []*groupview.Partition) (names []string, records int64) {
+	for _, p := range partitions {
+		if p.Offset == nil && p.End != nil && p.Skips.Next(*p.Start) < *p.End {
+			names = append(names, partitionName(p.Topic, p.Partition))
+			records += p.Skips.Count(*p.Start, *p.End)
+		}
+	}
+	return names, records
+}
+
+// withLeftOut corrects the healthy finding of a consumer that also has partitions with records but no commit. The broker
+// cannot tell whether it has skipped those.
+func withLeftOut(o finding, partitions []*groupview.Partition) finding {
+	names, records := leftOut(partitions)
+	if o.catchingUp { // it may not have come to them yet
+		o.reason += fmt.Sprintf(", not counting %s in %s without a commit", prose.Count(records, "record"), listPartitions(names))
+		return o
+	}
+	return found(Unknown, 0, "it has no offset in %s, so its lag leaves out %s",
+		listPartitions(names), prose.Count(records, "record"))
 }
 
 // withoutOffset returns what to measure for a group without members: the partitions of its topics that have no offset.
@@ -132,10 +159,16 @@ func (c Config) withoutOffset(f *facts) (readings []lag.Reading) {
 
 func mayHaveRecords(r lag.Reading) bool { return !r.Known || r.Records > 0 }
 
-// uncommittedNotes tells of the records that a group without members may skip because it has no offset for them.
+// uncommittedNotes tells of the records that a group may skip because it has no offset for them.
 func (f *facts) uncommittedNotes() []string {
-	var names []string
-	var records int64
+	var assigned []*groupview.Partition
+	// Members need time for their first commits, and some never commit.
+	if len(f.Members) > 0 && len(f.commits) > 0 && f.History.Current() == nil && f.since(f.assignedAt()) >= seekTime {
+		for i := range f.view.Partitions {
+			assigned = append(assigned, &f.view.Partitions[i])
+		}
+	}
+	names, records := leftOut(assigned)
 	for _, r := range f.uncommitted {
 		if r.Records > 0 {
 			names = append(names, fmt.Sprintf("%s-%d", r.Partition.Topic.Name, r.Partition.Index))
@@ -145,10 +178,7 @@ func (f *facts) uncommittedNotes() []string {
 	if len(names) == 0 {
 		return nil
 	}
-	where := strings.Join(names[:min(len(names), maxNamedSuspects)], ", ")
-	if more := len(names) - maxNamedSuspects; more > 0 {
-		where += " and " + prose.Count(more, "other partition")
-	}
+	where := listPartitions(names)
 	setting := "auto.offset.reset"
 	if f.view.Type == shareType {
 		setting = "share." + setting

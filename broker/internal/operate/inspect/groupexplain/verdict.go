@@ -52,7 +52,7 @@ type finding struct {
 	age        int64         // of the record by its timestamp; decides between records that were first seen together
 	urgency    urgency
 	catchingUp bool
-	// weak marks a partition without a commit, which says nothing against a consumer that is healthy elsewhere.
+	// weak marks a partition without a commit, which is no sign of a fault in a consumer that commits elsewhere.
 	weak bool
 	// stalledIn is the partition of a standstill. stuckAt is set only if no other partition can be its cause.
 	stalledIn *groupview.Partition
@@ -132,8 +132,7 @@ func (f *facts) judgePartitions(partitions []*groupview.Partition) finding {
 		worst.reason += fmt.Sprintf(". It is %s in %d of its %d partitions",
 			worst.verdict.Label(), alike, len(partitions))
 	case worst.verdict == Healthy && len(findings) < len(partitions):
-		worst.reason += fmt.Sprintf(", not counting %s without a commit",
-			prose.Count(len(partitions)-len(findings), "partition"))
+		return withLeftOut(worst, partitions)
 	}
 	return worst
 }
@@ -151,7 +150,7 @@ func (f *facts) judgePartition(p *groupview.Partition, active time.Duration) fin
 	case p.Next == nil:
 		return found(Unknown, 0, "the age of its next record in %s is not known", name)
 	case f.view.Type == shareType:
-		return f.judgePace(p, min(f.flows[key(p)].waited, active), stuckAfter)
+		return f.withExpiredLocks(p, f.judgePace(p, min(f.flows[key(p)].waited, active), stuckAfter))
 	}
 	commit, stalled, patience := f.commits[key(p)], f.stalled(p), f.patience(p)
 	still := f.since(commit.Moved)
@@ -210,7 +209,7 @@ func (f *facts) judgePace(p *groupview.Partition, delay, patience time.Duration)
 		record = "the oldest unfinished record"
 	}
 	o := found(Healthy, flow.waited, "%s in %s-%d has waited for %s",
-		record, p.Topic, p.Partition, prose.Duration(flow.waited))
+		record, p.Topic, p.Partition, flow.waitText(flow.waited))
 	factor := slowFactor
 	if delay >= farBehind {
 		factor = 1
