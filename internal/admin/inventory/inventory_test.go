@@ -58,7 +58,9 @@ func TestEveryNodeIsDeclared(t *testing.T) {
 	}
 	partsOfPaths := []string{"/brokers", "/cluster", "/config", "/gregor", "/acl_changes_"}
 	delete(found, "/proc/net/route")    // a file
-	delete(found, "/etc/gregor/config") // the chart's folder
+	// The chart keeps its settings in these.
+	delete(found, "/etc/gregor/config")
+	delete(found, "/dev/shm/server.properties")
 	for node, dir := range found {
 		if _, declared := KindsAt(node); !declared && !slices.Contains(partsOfPaths, node) {
 			t.Errorf("%s has the node %s; declare in places.go whose state it holds", dir, node)

@@ -19,8 +19,9 @@ const (
 	protocolsKey  = "listener.security.protocol.map"
 
 	defaultListener = "PLAINTEXT://127.0.0.1:9092"
-	// chartDir has the files that the Helm chart generates.
-	chartDir = "/etc/gregor/config/"
+	// chartFile has the settings that the Helm chart generates. The chart of release 0.6 has them in oldChartDir.
+	chartFile   = "/dev/shm/server.properties"
+	oldChartDir = "/etc/gregor/config/"
 )
 
 // Gap is a remembered protection that settings do not give.
@@ -49,7 +50,8 @@ func written(s config.Setting) bool {
 
 // fromChart reports whether s has the protocols that the chart derives from its values.
 func fromChart(s config.Setting) bool {
-	return s.Key == protocolsKey && strings.HasPrefix(s.Origin, chartDir) && strings.HasPrefix(s.Value, "CLIENT:")
+	generated := strings.HasPrefix(s.Origin, chartFile) || strings.HasPrefix(s.Origin, oldChartDir)
+	return s.Key == protocolsKey && generated && strings.HasPrefix(s.Value, "CLIENT:")
 }
 
 // hasOwnSettings is false after a forgotten --config, an empty file or a missing mount, and for the package's file.

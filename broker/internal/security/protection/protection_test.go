@@ -99,28 +99,30 @@ func TestRefusalsAndTheirAdvice(t *testing.T) {
 func TestChartGivesNothingUp(t *testing.T) {
 	manifest, err := os.ReadFile("../../../../cmd/gregor/packaging/kubernetes/one-node.yaml")
 	must(t, err)
-	file := config.Layer{Origin: chartDir + "gregor-0.properties", Values: map[string]string{}}
-	for line := range strings.Lines(string(manifest)) {
-		if key, value, _ := strings.Cut(strings.TrimSpace(line), "="); key == listenersKey || key == protocolsKey {
-			file.Values[key] = value
+	if !strings.Contains(string(manifest), "settings="+chartFile+"\n") {
+		t.Errorf("the chart's settings are not in %s", chartFile)
+	}
+	for _, origin := range []string{chartFile, oldChartDir + "gregor-0.properties"} {
+		file := config.Layer{Origin: origin, Values: map[string]string{}}
+		for line := range strings.Lines(string(manifest)) {
+			if key, value, _ := strings.Cut(strings.TrimSpace(line), "="); key == listenersKey || key == protocolsKey {
+				file.Values[key] = value
+			}
 		}
-	}
-	if !strings.Contains(string(manifest), chartDir+"$(POD_NAME).properties") {
-		t.Errorf("the chart's files are not in %s", chartDir)
-	}
-	plain, _, err := config.NewServer(file)
-	must(t, err)
-	must(t, Of(plain).Check(plain))
+		plain, _, err := config.NewServer(file)
+		must(t, err)
+		must(t, Of(plain).Check(plain))
 
-	encrypted := State{Listeners: map[string]Listener{"CLIENT": {TLS: true}, "INTERNAL": {TLS: true}}}
-	err = encrypted.Check(plain)
-	if err == nil || !strings.Contains(err.Error(), "extraEnv") {
-		t.Fatalf("got %v", err)
+		encrypted := State{Listeners: map[string]Listener{"CLIENT": {TLS: true}, "INTERNAL": {TLS: true}}}
+		err = encrypted.Check(plain)
+		if err == nil || !strings.Contains(err.Error(), "extraEnv") {
+			t.Fatalf("%s: got %v", origin, err)
+		}
+		variable, _ := config.Environment([]string{err.Error()[strings.LastIndex(err.Error(), " ")+1:]})
+		said, _, err := config.NewServer(variable, file)
+		must(t, err)
+		must(t, encrypted.Check(said))
 	}
-	variable, _ := config.Environment([]string{err.Error()[strings.LastIndex(err.Error(), " ")+1:]})
-	said, _, err := config.NewServer(variable, file)
-	must(t, err)
-	must(t, encrypted.Check(said))
 }
 
 func TestAcceptedChanges(t *testing.T) {
