@@ -59,6 +59,13 @@ func TestWhatNeedsRightsOrCutsClientsOffIsOptional(t *testing.T) {
 	}
 }
 
+// Kubernetes keeps the account of a StatefulSet if a later revision names none.
+func TestPodsNeverNameAnAccountThatIsGone(t *testing.T) {
+	t.Parallel()
+	expect(t, mustRender(t, ""), true, `serviceAccountName: "default"`)
+	expect(t, object(t, mustRender(t, "rack: {readNodes: true}"), "ServiceAccount"), true, "helm.sh/resource-policy: keep")
+}
+
 func TestOwnRackWins(t *testing.T) {
 	t.Parallel()
 	out := mustRender(t, "rack: {readNodes: true}\nconfig: {broker.rack: mine}")

@@ -83,7 +83,7 @@ metadata:
     app.kubernetes.io/name: gregor
   annotations:
     gregor/chart: "gregor"
-    checksum/pod: "225f5a4c913a4e732e995ca70b5281569fd084d209d3aead8b01b632d80658a9"
+    checksum/pod: "daf7e5b19a42a0a10748f13669f91b706baf5be41c16284ce1ea3a0c463933e4"
 spec:
   replicas: 1
   serviceName: gregor
@@ -145,6 +145,7 @@ spec:
           if [ -e "/etc/gregor/config/$POD_NAME.stopped" ]; then
             touch /dev/shm/stopped
             echo "the broker is stopped, because the value stopped has $node; its settings are in $settings"
+            echo "it starts within two minutes after a change of that value"
             while [ -e "/etc/gregor/config/$POD_NAME.stopped" ]; do sleep 1; done
           fi
           rm -f /dev/shm/stopped
@@ -158,6 +159,7 @@ spec:
           exec gregor serve --config "$settings" "$@"
     spec:
       automountServiceAccountToken: false
+      serviceAccountName: "default"
       # Otherwise each Service of the namespace adds variables, such as GREGOR_PORT, that look like settings.
       enableServiceLinks: false
       terminationGracePeriodSeconds: 60

@@ -117,7 +117,7 @@ metadata:
     app.kubernetes.io/name: gregor
   annotations:
     gregor/chart: "gregor"
-    checksum/pod: "2add25cf82566a0d07ae6e2d69ab4ea79d0451730d3f2e0e9b942d314d95eacc"
+    checksum/pod: "2d14c43c968416333430acc73c0a1faf0cf741938477006c56ef670fcb8e6e45"
 spec:
   replicas: 3
   serviceName: gregor
@@ -179,6 +179,7 @@ spec:
           if [ -e "/etc/gregor/config/$POD_NAME.stopped" ]; then
             touch /dev/shm/stopped
             echo "the broker is stopped, because the value stopped has $node; its settings are in $settings"
+            echo "it starts within two minutes after a change of that value"
             while [ -e "/etc/gregor/config/$POD_NAME.stopped" ]; do sleep 1; done
           fi
           rm -f /dev/shm/stopped
@@ -192,6 +193,7 @@ spec:
           exec gregor serve --config "$settings" "$@"
     spec:
       automountServiceAccountToken: false
+      serviceAccountName: "default"
       # Otherwise each Service of the namespace adds variables, such as GREGOR_PORT, that look like settings.
       enableServiceLinks: false
       terminationGracePeriodSeconds: 60

@@ -22,6 +22,7 @@ trap 'exit 0' TERM
 if [ -e "/etc/gregor/config/$POD_NAME.stopped" ]; then
 	touch /dev/shm/stopped
 	echo "the broker is stopped, because the value stopped has $node; its settings are in $settings"
+	echo "it starts within two minutes after a change of that value"
 	while [ -e "/etc/gregor/config/$POD_NAME.stopped" ]; do sleep 1; done
 fi
 rm -f /dev/shm/stopped

@@ -70,6 +70,10 @@
   {{- end }}
 {{- end }}
 {{- with $set }}
+  {{- $owner := get .spec.selector.matchLabels "app.kubernetes.io/instance" }}
+  {{- if ne $owner $.Release.Name }}
+    {{- fail (printf "the name %s belongs to the release %s: choose another fullnameOverride or release name" $name $owner) }}
+  {{- end }}
   {{- $selected := get .spec.selector.matchLabels "app.kubernetes.io/name" }}
   {{- if ne $selected ($.Values.nameOverride | default "gregor") }}
     {{- fail (printf "nameOverride cannot change, because the Services would lose their pods: set it to %s" $selected) }}

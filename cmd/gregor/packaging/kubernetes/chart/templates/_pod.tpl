@@ -26,9 +26,8 @@ metadata:
     {{- merge $annotations (.Values.podAnnotations | default dict) | toYaml | nindent 4 }}
 spec:
   automountServiceAccountToken: false
-  {{- with .Values.serviceAccountName | default (ternary $name "" (eq $rack "node")) }}
-  serviceAccountName: {{ quote . }}
-  {{- end }}
+  {{- /* If this line is left out, Kubernetes keeps the account of the last revision. */}}
+  serviceAccountName: {{ .Values.serviceAccountName | default (ternary $name "default" (eq $rack "node")) | quote }}
   # Otherwise each Service of the namespace adds variables, such as GREGOR_PORT, that look like settings.
   enableServiceLinks: false
   terminationGracePeriodSeconds: {{ .Values.terminationGracePeriodSeconds }}
