@@ -2,8 +2,8 @@
 {{- define "gregor.checks" -}}
 {{- $name := include "gregor.name" . }}
 {{- $replicas := int .Values.replicas }}
-{{- if or (gt (len $name) 48) (not (regexMatch "^[a-z][a-z0-9-]*$" $name)) }}
-  {{- fail (printf "%s cannot name the Services: choose a release name of up to 41 characters, or a fullnameOverride of up to 48, that begins with a letter and has no dot" $name) }}
+{{- if or (gt (len $name) 48) (not (regexMatch "^[a-z]([a-z0-9-]*[a-z0-9])?$" $name)) }}
+  {{- fail (printf "%s cannot name the Services: choose a release name of up to 41 characters, or a fullnameOverride of up to 48, that begins with a letter, ends in no dash and has no dot" $name) }}
 {{- end }}
 {{- if eq $replicas 2 }}
   {{- fail "replicas is 2, and a quorum of two survives no failure: use 1, or 3 or more" }}
@@ -82,17 +82,7 @@
   {{- if and (gt $running 1) (eq $replicas 1) }}
     {{- fail (printf "replicas is 1, and the cluster has %d nodes, whose data a single broker cannot open: keep 3 or more" $running) }}
   {{- end }}
-  {{- /* A rollout that is stuck, and a cluster that has never started, can be corrected without the flag. */}}
-  {{- $ready := int .status.readyReplicas }}
-  {{- /* Nor does an upgrade need it that only stops or starts brokers. */}}
-  {{- $wasStopped := list }}
-  {{- range $file, $_ := (lookup "v1" "ConfigMap" $.Release.Namespace $name).data }}
-    {{- if hasSuffix ".stopped" $file }}{{ $wasStopped = append $wasStopped $file }}{{ end }}
-  {{- end }}
-  {{- $onlyStops := and (or $wasStopped $.Values.stopped) (not (include "gregor.changesPods" $)) }}
-  {{- if and (gt $ready 0) (lt $ready $running) (eq (toString .status.currentRevision) (toString .status.updateRevision)) (not $onlyStops) (not $.Values.allowUnreadyUpgrade) }}
-    {{- fail (printf "only %d of %d pods are ready, and a rollout would stop another: wait for them, or set allowUnreadyUpgrade=true" $ready $running) }}
-  {{- end }}
+  {{- if not $.Values.allowUnreadyUpgrade }}{{ include "gregor.checkReadiness" $ }}{{ end }}
   {{- $mounted := dict }}
   {{- range .spec.template.spec.volumes }}{{ $_ := set $mounted .name true }}{{ end }}
   {{- range $what := list "tls" "auth" }}
@@ -106,10 +96,54 @@
 {{- end }}
 {{- end }}
 
+{{/* Refuses an upgrade that would take a pod down while another is. A cluster without a ready pod has nothing to lose. */}}
+{{- define "gregor.checkReadiness" -}}
+{{- $name := include "gregor.name" . }}
+{{- $set := lookup "apps/v1" "StatefulSet" .Release.Namespace $name }}
+{{- $running := int $set.spec.replicas }}
+{{- $ready := int $set.status.readyReplicas }}
+{{- $replicas := int .Values.replicas }}
+{{- $replaces := include "gregor.replacesPods" . }}
+{{- $stopped := .Values.stopped | default list }}
+{{- $wasStopped := false }}
+{{- range $file, $_ := (lookup "v1" "ConfigMap" .Release.Namespace $name).data }}
+  {{- if hasSuffix ".stopped" $file }}{{ $wasStopped = true }}{{ end }}
+{{- end }}
+{{- $onlyStops := and (or $wasStopped $stopped) (not (include "gregor.changesPods" .)) }}
+{{- if and (gt $ready 0) (lt $ready $running) (not $onlyStops) }}
+  {{- $down := list }}
+  {{- range $n := until $running }}
+    {{- $isReady := false }}
+    {{- range dig "status" "conditions" list (lookup "v1" "Pod" $.Release.Namespace (print $name "-" $n)) }}
+      {{- if and (eq .type "Ready") (eq .status "True") }}{{ $isReady = true }}{{ end }}
+    {{- end }}
+    {{- if not $isReady }}{{ $down = append $down $n }}{{ end }}
+  {{- end }}
+  {{- $firstDown := first (append $down $running) }}
+  {{- $removesThem := and (ge $firstDown $replicas) (not $replaces) }}
+  {{- /* A rollout begins with the last pod, so it corrects a stuck one safely if no earlier pod is down. */}}
+  {{- $stuck := ne (toString $set.status.currentRevision) (toString $set.status.updateRevision) }}
+  {{- $lastAreDown := eq (add $firstDown (len $down)) $running }}
+  {{- $corrects := and $stuck (or $lastAreDown (le (mul $ready 2) $running)) }}
+  {{- if not (or $removesThem $corrects) }}
+    {{- fail (printf "only %d of %d pods are ready, and a rollout would stop another: wait for them, or set allowUnreadyUpgrade=true for this one upgrade, and false in the next" $ready $running) }}
+  {{- end }}
+{{- end }}
+{{- if and (eq $ready $running) $replaces $stopped (lt (len $stopped) $replicas) }}
+  {{- fail "this upgrade stops brokers and replaces the other pods, so two could be down at once: change stopped in an upgrade of its own" }}
+{{- end }}
+{{- end }}
+
+{{/* Not empty if this upgrade replaces pods. */}}
+{{- define "gregor.replacesPods" -}}
+{{- with lookup "apps/v1" "StatefulSet" .Release.Namespace (include "gregor.name" .) }}
+  {{- if ne (dig "metadata" "annotations" "checksum/pod" "" .) (include "gregor.pod" $ | sha256sum) }}true{{ end }}
+{{- end }}
+{{- end }}
+
 {{/* Not empty if this upgrade replaces, adds or removes pods. */}}
 {{- define "gregor.changesPods" -}}
 {{- with lookup "apps/v1" "StatefulSet" .Release.Namespace (include "gregor.name" .) }}
-  {{- $checksum := dig "metadata" "annotations" "checksum/pod" "" . }}
-  {{- if or (ne (int .spec.replicas) (int $.Values.replicas)) (ne $checksum (include "gregor.pod" $ | sha256sum)) }}true{{ end }}
+  {{- if or (ne (int .spec.replicas) (int $.Values.replicas)) (include "gregor.replacesPods" $) }}true{{ end }}
 {{- end }}
 {{- end }}

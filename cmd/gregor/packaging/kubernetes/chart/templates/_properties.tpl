@@ -43,7 +43,7 @@ gregor.cluster={{ range $i := until .size }}{{ if $i }},{{ end }}\
 ssl.keystore.type=PEM
 ssl.keystore.location=/etc/gregor/tls
 ssl.truststore.type=PEM
-{{- if not (get .Values.config "ssl.truststore.location") }}
+{{- if not (get (.Values.config | default dict) "ssl.truststore.location") }}
 ssl.truststore.location=/etc/gregor/tls
 {{- end }}
 {{- end }}
@@ -58,7 +58,7 @@ listener.name.internal.scram-sha-512.sasl.jaas.config=org.apache.kafka.common.se
   username="broker" password="${dir:/etc/gregor/auth:broker-password}"{{ if gt .size 1 }} \
   user_admin="${dir:/etc/gregor/auth:admin-password}"{{ end }};
 authorizer.class.name=org.apache.kafka.metadata.authorizer.StandardAuthorizer
-super.users={{ join ";" (compact (list "User:admin;User:broker" (get .Values.config "super.users"))) }}
+super.users={{ join ";" (compact (list "User:admin;User:broker" (get (.Values.config | default dict) "super.users"))) }}
 {{- end }}
 {{- /* The headless Service leads to every port of a pod, and gives each pod a name. */}}
 {{- $services := list $name (print $pod "." $name) }}
