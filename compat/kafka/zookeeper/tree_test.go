@@ -117,8 +117,10 @@ func TestSecured(t *testing.T) {
 		"authProvider.x509=org.apache.zookeeper.server.auth.X509AuthenticationProvider")
 	tls := func(connect string, id int, more ...string) harness.Config {
 		return harness.Config{Dir: t.TempDir(), Set: onZooKeeper(connect, id, append([]string{"zookeeper.ssl.client.enable=true", "zookeeper.ssl.truststore.location=" + ca.file,
-			"zookeeper.connection.timeout.ms=4000"}, more...)...)}
+			"zookeeper.connection.timeout.ms=60000"}, more...)...)}
 	}
+	// Only a start that must fail has little time, because the first handshake of a busy JVM takes seconds.
+	const soon = "zookeeper.connection.timeout.ms=4000"
 	t.Run("certificate", func(t *testing.T) {
 		b := harness.Start(t, tls(secure+"/certificate", 1, "zookeeper.ssl.keystore.location="+ca.issue("broker"), "zookeeper.set.acl=true"))
 		b.Create(t, 2, nil, "kept")
@@ -132,14 +134,14 @@ func TestSecured(t *testing.T) {
 	})
 	t.Run("not trusted", func(t *testing.T) {
 		other := newAuthority(t)
-		refused(t, 30*time.Second, tls(secure, 1, "zookeeper.ssl.truststore.location="+other.file), "unknown authority", "zookeeper.ssl")
+		refused(t, 30*time.Second, tls(secure, 1, soon, "zookeeper.ssl.truststore.location="+other.file), "unknown authority", "zookeeper.ssl")
 	})
 	t.Run("another name", func(t *testing.T) {
-		refused(t, 30*time.Second, tls("localhost:"+port, 1), "localhost", "zookeeper.ssl")
+		refused(t, 30*time.Second, tls("localhost:"+port, 1, soon), "localhost", "zookeeper.ssl")
 		harness.Start(t, tls("localhost:"+port+"/names", 1, "zookeeper.ssl.endpoint.identification.algorithm=")).Create(t, 1, nil, "kept")
 	})
 	t.Run("no key", func(t *testing.T) {
-		refused(t, 30*time.Second, tls(secure, 1, "zookeeper.ssl.keystore.location="+ca.file), "zookeeper.ssl.keystore.location="+ca.file, "private key")
+		refused(t, 30*time.Second, tls(secure, 1, soon, "zookeeper.ssl.keystore.location="+ca.file), "zookeeper.ssl.keystore.location="+ca.file, "private key")
 	})
 	t.Run("digest", func(t *testing.T) {
 		cfg := harness.Config{Dir: t.TempDir(), Set: onZooKeeper(keeper.Addr+"/digest", 1, "gregor.zookeeper.digest=gregor:secret", "zookeeper.set.acl=true")}
