@@ -57,7 +57,7 @@ func TestEveryNodeIsDeclared(t *testing.T) {
 		t.Fatalf("the search has found only %v: %v", found, err)
 	}
 	partsOfPaths := []string{"/brokers", "/cluster", "/config", "/gregor", "/acl_changes_"}
-	delete(found, "/proc/net/route")    // a file
+	delete(found, "/proc/net/route") // a file
 	// The chart keeps its settings in these.
 	delete(found, "/etc/gregor/config")
 	delete(found, "/dev/shm/server.properties")
