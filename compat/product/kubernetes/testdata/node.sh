@@ -38,7 +38,7 @@ version = 2
 [plugins."io.containerd.grpc.v1.cri"]
   disable_apparmor = true
   restrict_oom_score_adj = true
-  sandbox_image = "docker.io/library/sandbox:test"
+  sandbox_image = "sandbox:test"
 
 [plugins."io.containerd.grpc.v1.cri".cni]
   bin_dir = "/usr/lib/cni"
