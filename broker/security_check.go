@@ -21,11 +21,6 @@ func (m *MetadataTools) CheckSecurity(ctx context.Context) SecurityReport {
 	return securitycheck.Run(ctx, in)
 }
 
-// LacksProtection reports whether the data of a stopped broker is secured, and these settings lack its protection.
-func (m *MetadataTools) LacksProtection(ctx context.Context) bool {
-	return m.tools().LacksProtection(ctx)
-}
-
 // checkInput reads what a start reads before it opens anything.
 func (m *MetadataTools) checkInput() securitycheck.Input {
 	b, err := newInstance(Config{Layers: m.Layers})

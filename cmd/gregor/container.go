@@ -8,6 +8,9 @@ import (
 	"log/slog"
 	"net"
 	"os"
+	"path/filepath"
+	"slices"
+	"strings"
 	"time"
 
 	"github.com/spf13/cobra"
@@ -116,14 +119,26 @@ func (o *options) checkOtherVolumes(layers []config.Layer, environ []string) err
 	}
 	own := logDirsOf(layers)
 	for _, dir := range kafkaenv.InImage(environ).DataElsewhere(own) {
-		other := config.Layer{Origin: "the image", Values: map[string]string{"log.dirs": dir}}
-		tools := broker.MetadataTools{Layers: append([]config.Layer{other}, layers...)}
-		if tools.LacksProtection(context.Background()) {
+		if lacksProtection(layers, dir) {
 			return fmt.Errorf("%s has a broker's data, but the settings file that secured it is missing; mount it again, "+
 				"or set GREGOR_LOG_DIRS=%s for a new, empty broker", dir, own)
 		}
 	}
 	return nil
+}
+
+// lacksProtection reports whether the data in dir is secured, and these settings lack its protection. Metadata that
+// cannot be read is no evidence of that.
+func lacksProtection(layers []config.Layer, dir string) bool {
+	// Release 0.6 left only this file, which the first start with the right settings removes.
+	if _, err := os.Stat(filepath.Join(dir, "gregor-secured-by")); err == nil {
+		return true
+	}
+	other := config.Layer{Origin: "the image", Values: map[string]string{"log.dirs": dir}}
+	tools := broker.MetadataTools{Layers: append([]config.Layer{other}, layers...)}
+	return slices.ContainsFunc(tools.CheckSecurity(context.Background()).Errors, func(text string) bool {
+		return strings.HasPrefix(text, "the data is secured")
+	})
 }
 
 func logDirsOf(layers []config.Layer) string {

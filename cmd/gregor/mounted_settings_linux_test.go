@@ -4,6 +4,8 @@ import (
 	"path/filepath"
 	"strings"
 	"testing"
+
+	"gregor/broker/config"
 )
 
 func TestConfigCheckWarnsOfALostAuthorizer(t *testing.T) {
@@ -33,4 +35,28 @@ func TestFirstStartAfterSecurityInitNeedsItsFile(t *testing.T) {
 		t.Fatalf("got status %d: %s", code, errs)
 	}
 	startServe(t, mounted, "--kafka-env", "--format", "json", "--set", "authorizer.class.name=").end(t, 0)
+}
+
+func TestOnlySecuredDataLacksProtection(t *testing.T) {
+	open, secured, settings := t.TempDir(), t.TempDir(), t.TempDir()
+	if lacksProtection(nil, open) {
+		t.Error("an empty directory counts as secured")
+	}
+	startServe(t, nil, "--data-dir", open, "--format", "json", "--listen", "127.0.0.1:0").end(t, 0)
+	if lacksProtection(nil, open) {
+		t.Error("open data counts as secured")
+	}
+	if code, _, errs := call([]string{"IN_GREGOR_IMAGE=true", "KAFKA_DATA_DIR=" + secured}, "security", "init", settings); code != 0 {
+		t.Fatal(errs)
+	}
+	if !lacksProtection(nil, secured) {
+		t.Error("secured data does not count as such")
+	}
+	file, err := config.ReadFile(filepath.Join(settings, "server.properties"))
+	if err != nil {
+		t.Fatal(err)
+	}
+	if lacksProtection([]config.Layer{file}, secured) {
+		t.Error("secured data lacks protection beside its own settings")
+	}
 }

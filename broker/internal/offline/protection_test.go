@@ -88,20 +88,3 @@ func TestRestoreAfterSecurityInit(t *testing.T) {
 		s.wantText(s.read(s.start(dir, secure...)), "ab")
 	})
 }
-
-func TestLacksProtectionNeedsEvidence(t *testing.T) {
-	brokertest.Run(t, func(t testing.TB) {
-		s := newSite(t)
-		lacks := func(dir string, settings ...string) bool {
-			return dataDir{path: dir}.tools(settings...).LacksProtection(t.Context())
-		}
-		open, secured := t.TempDir(), t.TempDir()
-		s.want("an empty directory", lacks(open), false)
-		brokertest.Start(t, open).Stop()
-		s.want("open data", lacks(open), false)
-		brokertest.Start(t, secured, "authorizer.class.name", config.StandardAuthorizer, "super.users", "User:ANONYMOUS").Stop()
-		s.want("secured data", lacks(secured), true)
-		s.want("secured data with its settings", lacks(secured, "authorizer.class.name="+config.StandardAuthorizer), false)
-		s.want("secured data that is opened on purpose", lacks(secured, "authorizer.class.name="), false)
-	})
-}
