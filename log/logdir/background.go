@@ -58,9 +58,11 @@ func (d *Dir) runCheckpoints() {
 		case <-d.highMoved.wake:
 			highDue = time.After(d.opts.HighWatermarkInterval)
 		case <-allDue:
+			d.commitLog.BeginErasure()
 			allDue, drained = nil, d.commitLog.Drain(false) // recovery points move only when segments are synced
 		case <-drained:
-			if drained, err = nil, d.checkpoint(); len(d.commitLog.Unsynced()) > 0 {
+			drained, err = nil, d.checkpoint()
+			if len(d.commitLog.Unsynced()) > 0 || d.commitLog.ErasureWanted() {
 				d.Touch()
 			}
 		case <-highDue:

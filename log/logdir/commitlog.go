@@ -97,6 +97,7 @@ func (d *Dir) openCommitLog(found *commitlog.Contents) {
 		FS: d.opts.FS, Dir: d.Path(), MaxBytes: d.opts.CommitLogBytes, Logger: d.opts.Logger, InUse: d.Touch, Wrote: wrote,
 		Memory:     debug.SetMemoryLimit(-1) / int64(max(len(d.siblings), 1)), // a negative value only reads the limit
 		SyncPoints: d.syncPoints,
+		Disk:       d.disk(),
 	}, found)
 }
 

@@ -77,6 +77,7 @@ func (s *Set) SetAside(tp TopicPartition) (path string, err error) {
 		return "", err
 	}
 	defer d.commitLog.Partition(tp.String()).SetDeleting(false) // it keeps its records until the name is used again
+	d.commitLog.Partition(tp.String()).RequestErasure()
 	d.Touch()
 	return path, d.opts.FS.SyncDir(d.Path())
 }

@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"gregor/internal/invariants"
+	"gregor/internal/logapi/diskturn"
 	"gregor/log/internal/syncpoint"
 	"gregor/log/vfs"
 )
@@ -26,7 +27,9 @@ type Options struct {
 	Logger *slog.Logger
 	// SyncPoints are those of the directory.
 	SyncPoints *syncpoint.File
-	// InUse is called when a partition gets records that its segment may lack. Locks are held.
+	// Disk gives erasures their turns. It may be nil.
+	Disk *diskturn.Disk
+	// InUse is called when a partition gets records that its segment may lack, or an erasure is wanted. Locks are held.
 	InUse func()
 	// Wrote is called after each write of a frame.
 	Wrote func(Write)
@@ -56,6 +59,7 @@ type Log struct {
 
 	wakeWriter chan struct{} // capacity 1
 	wakeKeeper chan struct{} // capacity 1
+	wakeEraser chan struct{} // capacity 1
 	stop       chan struct{}
 	running    sync.WaitGroup
 
@@ -75,6 +79,7 @@ type Log struct {
 
 	space
 	writes
+	erasure
 }
 
 // Open continues the commit log that Read has found. Its partitions keep their entries until their logs have been
@@ -83,6 +88,7 @@ func Open(opts Options, found *Contents) *Log {
 	l := &Log{
 		opts: opts, maxChunks: int(min(opts.MaxBytes/chunkSize, maxChunks)),
 		wakeWriter: make(chan struct{}, 1), wakeKeeper: make(chan struct{}, 1), stop: make(chan struct{}),
+		wakeEraser: make(chan struct{}, 1), erasure: erasure{erasing: noChunk},
 		partitions: map[string]*Partition{}, present: map[*Partition]struct{}{},
 	}
 	l.passEntries = int(min(max(cmp.Or(opts.Memory, math.MaxInt64)/memoryPerEntry, minPassEntries), maxPassEntries))
@@ -107,6 +113,10 @@ func (l *Log) Start() {
 		l.running.Go(l.runWriter)
 	}
 	l.running.Go(l.runKeeper)
+	l.running.Go(l.runEraser)
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	l.requestErasure() // an earlier process may have left one undone
 }
 
 // Partition returns the partition with the given directory name.

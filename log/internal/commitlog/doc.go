@@ -23,6 +23,7 @@
 //	file       creating and growing the file
 //	handle     durable writes to it
 //	pass       syncing segments to free it
+//	erase      overwriting freed frames after a deletion
 //	invariants the rules that only a bug can break
 //
 // # Locks
@@ -31,5 +32,6 @@
 //
 // # Goroutines
 //
-// There is one writer for each frame that can be in flight, and one goroutine manages the space. All sleep while idle.
+// There is one writer for each frame that can be in flight, one goroutine manages the space, and one erases. All sleep
+// while idle.
 package commitlog

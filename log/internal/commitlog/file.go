@@ -150,6 +150,10 @@ func (l *Log) writeHeaders(file syncedFile, h header) error {
 func (l *Log) addChunks(n int) {
 	for chunk := len(l.newest); chunk < n; chunk++ {
 		l.newest, l.free = append(l.newest, 0), append(l.free, chunk)
+		l.fills = append(l.fills, chunkFill{})
+		if l.leftToErase > 0 {
+			l.leftToErase++ // the way round the file has become longer
+		}
 	}
 }
 

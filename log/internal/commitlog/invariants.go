@@ -19,6 +19,8 @@ func (l *Log) assertPlaced(f *frame, position framePosition, at int64) {
 	case at%blockSize != 0 || at < chunkStart(l.head) || end > chunkStart(l.head+1):
 		invariants.Failf("commit log %s: a frame at the bytes %d to %d is not in whole blocks of chunk %d",
 			l.path, at, end, l.head)
+	case l.head == l.erasing:
+		invariants.Failf("commit log %s: frame %d is written to chunk %d, which is being erased", l.path, f.sequence, l.head)
 	case f.sequence != position.sequence || f.sequence < l.tail:
 		invariants.Failf("commit log %s: frame %d is written as %d, and the tail is %d",
 			l.path, f.sequence, position.sequence, l.tail)

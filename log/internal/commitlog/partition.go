@@ -305,6 +305,7 @@ func (p *Partition) Forget() {
 	}
 	p.first, p.inherited, p.missing, p.deleting = 0, nil, nil, false
 	p.forgotten = true
+	l.requestErasure()
 	if !p.inFile() {
 		p.releaseName()
 	}
@@ -330,6 +331,7 @@ func (p *Partition) Void() error {
 	l := p.log
 	l.mu.Lock()
 	defer l.mu.Unlock()
+	l.requestErasure() // the records are about to be removed, or to leave the directory
 	if err := p.void(); err != nil {
 		return fmt.Errorf("removing the records of %s from the commit log in %s: %w", p.name, l.opts.Dir, err)
 	}

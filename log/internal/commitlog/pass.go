@@ -188,9 +188,11 @@ func (l *Log) freeChunks() {
 	for chunk, newest := range l.newest {
 		if newest != 0 && newest < l.tail && chunk != l.head {
 			l.newest[chunk], l.free = 0, append(l.free, chunk)
+			l.fills[chunk].live = 0
 		}
 	}
 	slices.Sort(l.free) // the first chunks have been written before, and the last may only be allocated
+	l.startErasure()
 }
 
 func (l *Log) awaitsWriteBelowTail() bool { return slices.ContainsFunc(l.inFlight, l.isBelowTail) }
@@ -203,7 +205,7 @@ func (l *Log) retire() error {
 		l.passDue = true // they took their last appends while this pass ran
 		return nil
 	}
-	l.await(func() bool { return l.noneInFlight() && !l.reading })
+	l.await(func() bool { return l.noneInFlight() && !l.reading && l.erasing == noChunk })
 	l.closeFile()
 	l.mu.Unlock()
 	err := l.removeFile()
@@ -214,6 +216,7 @@ func (l *Log) retire() error {
 	}
 	l.path, l.retiring, l.littered, l.newest, l.free = "", false, false, nil, nil
 	l.damaged, l.missing = false, nil
+	l.fills, l.erasure = nil, erasure{erasing: noChunk}
 	l.tail, l.retryAt = l.next, time.Now().Add(retryDelay)
 	l.prune()
 	return nil

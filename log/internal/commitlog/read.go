@@ -67,6 +67,8 @@ type Contents struct {
 	header
 	next   uint64   // the sequence number after the last frame
 	newest []uint64 // for each chunk, the sequence number of its last frame that counts, or 0
+	// written has, for each chunk, the position from which on it has only zeros.
+	written []int
 	// unacknowledged are the positions of the intact frames behind a hole, which do not count.
 	unacknowledged []int64
 }
@@ -220,7 +222,7 @@ func (r *reader) readChunk(chunk int, buf []byte) (damage error) {
 	if err != nil && !errors.Is(err, io.EOF) {
 		damage = err
 	}
-	r.newest = append(r.newest, 0)
+	r.newest, r.written = append(r.newest, 0), append(r.written, writtenBytes(buf[:n]))
 	for at := 0; at < n; at += blockSize {
 		position, entries, found, intact := openFrame(buf[at:n], r.id)
 		if !found || position.sequence < r.tail {

@@ -54,6 +54,7 @@ type space struct {
 
 	next       uint64   // sequence number
 	newest     []uint64 // for each chunk, the sequence number of its last frame, or 0 if it is free
+	fills      []chunkFill
 	free       []int
 	head       int // the chunk that is being filled
 	headUsed   int
@@ -71,9 +72,13 @@ type space struct {
 // resume goes on in the file of an earlier process, unless that is damaged or larger than the limit is now.
 func (l *Log) resume(found *Contents) {
 	l.path, l.newest, l.passDue = found.Path, found.newest, true
+	l.fills = make([]chunkFill, len(l.newest))
 	for chunk, newest := range l.newest {
+		l.fills[chunk].written = found.written[chunk]
 		if newest == 0 {
 			l.free = append(l.free, chunk)
+		} else {
+			l.fills[chunk].live = chunkSize // it takes no more frames before it is freed
 		}
 	}
 	l.damaged, l.missing = found.damaged, found.Missing
@@ -128,6 +133,12 @@ func (l *Log) place(size int, mayUseReserve bool) (at int64, ok bool) {
 		if len(l.free) == 0 || len(l.free) <= reservedChunks && !mayUseReserve {
 			return 0, false
 		}
+		if l.free[0] == l.erasing {
+			if len(l.free) == 1 {
+				return 0, false
+			}
+			l.free[0], l.free[1] = l.free[1], l.free[0]
+		}
 		if invariants.Enabled {
 			l.assertChunkFree(l.free[0])
 		}
@@ -138,6 +149,7 @@ func (l *Log) place(size int, mayUseReserve bool) (at int64, ok bool) {
 	l.headUsed += size
 	l.headFrames++
 	l.newest[l.head] = l.next
+	l.fills[l.head] = chunkFill{live: l.headUsed, written: max(l.headUsed, l.fills[l.head].written)}
 	return at, true
 }
 
