@@ -16,6 +16,7 @@
 //
 //	mirrorlog   a log that copies its records from another cluster
 //	tierlog     a log whose oldest records are only in a remote store
+//	erasure     takes deleted records out of segments that stay
 //	recordhook  a look at each key and value while a batch is checked
 //	diskturn    makes bulk work yield to the writes that acknowledgements wait for
 //	deferred    leaves the sync of an append to the connection

@@ -96,6 +96,9 @@ func (l *Log) cleanable(list segments, minLagMs int64, oldest bool) (Cleanable, 
 // returns the log start: cleaning twice only costs time, but skipping records could bring a deleted key back.
 func (l *Log) firstDirty(list segments) int64 {
 	first := l.cleanBelow.Load()
+	if l.cleaning.purgeDue.Load() && len(list) > 1 {
+		first = min(first, list[len(list)-2].base)
+	}
 	if start := max(l.StartOffset(), list[0].base); first < start || first > min(list.active().base, l.RecoveryPoint()) {
 		return start
 	}
@@ -238,6 +241,8 @@ type cleaner struct {
 func (c *cleaner) truncated() bool { return c.truncations.Load() != c.truncationsBefore }
 
 func (c *cleaner) run() error {
+	c.cleaning.running.Lock()
+	defer c.cleaning.running.Unlock()
 	if err := c.writable(); err != nil {
 		return err
 	}
@@ -287,6 +292,7 @@ func (c *cleaner) advance(first int64) {
 	if list := *c.Log.list.Load(); c.firstDirty(list) == first && c.done.Next <= min(list.active().base, c.synced.Load()) {
 		c.cleanBelow.Store(c.done.Next)
 	}
+	c.cleaning.purgeDue.Store(false)
 }
 
 // buildOffsetMap reads the dirty segments into c.index, until that is full.

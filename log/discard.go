@@ -207,6 +207,7 @@ func (l *Log) discard(list []*segment) error {
 		s.retire()
 	}
 	l.mu.Unlock()
+	l.eraseFromCommitLog()
 	l.discards.segments = append(l.discards.segments, list...)
 	if err := l.recordContents(true); err != nil {
 		return l.storageFailed(fmt.Errorf("recording the deletion of segments of %s: %w", l.Dir(), err))

@@ -16,7 +16,8 @@
 //	write     append.go, appendset.go (magic 0 and 1), roll.go, highwatermark.go, watch.go (waiting for offsets)
 //	read      read.go, fetch.go (records with their watermarks and aborted transactions), search.go, timestamp.go,
 //	          scan.go, slice.go, entries.go (reading a slice into memory)
-//	delete    truncate.go, retention.go, forecast.go, discard.go (log start offset), clock.go (Tick, ages)
+//	delete    truncate.go, retention.go, forecast.go, discard.go (log start offset), clock.go (Tick, ages),
+//	          erase.go (deleted records in segments that stay)
 //	open      open.go, inventory.go (the files found), recover.go, recoverstate.go, hints.go, close.go
 //	files     dir.go, handles.go (the cache of open files), writers.go (the limit on files open for writing),
 //	          turns.go (bulk work that yields to appends)
@@ -57,6 +58,7 @@
 //
 // Outermost first. Waiter.Wake and Committer.Dirty must not block: they may be called under any lock above Log.flush.
 //
+//   - cleaning.running, held during a compaction
 //   - Log.txnIndexCheckMu, held while a transaction index is compared with the log
 //   - Log.files, held while segment files are deleted, replaced, patched or renamed; appends and syncs do not take it
 //   - pauseSyncs, by which a sync, a truncation and a close exclude each other; Log.mu is not held while waiting for it

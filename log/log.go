@@ -94,6 +94,7 @@ type Log struct {
 	waiters   waiters
 	damage    damageState
 	purges    purges
+	cleaning  cleaning
 	otherExts []string // see FoundAtOpen; written only by Open
 }
 

@@ -26,6 +26,9 @@ type Move struct {
 
 	copies map[*segment]*segmentCopy
 	files  map[string]struct{} // indexes and snapshots that were copied, by name
+	// followed is the last list of segments that Copy has compared with its copies.
+	followed *segments
+
 	offset atomic.Int64
 	bytes  atomic.Int64
 	// syncErr is a failed sync or writeback of a copy. It ends the move: a later sync would succeed without those
@@ -95,6 +98,7 @@ func (m *Move) Copy(ctx context.Context) error {
 			return err
 		}
 		list := m.log.list.Load()
+		m.followed = list
 		did, err := m.pass(ctx, *list)
 		if err != nil && (ctx.Err() != nil || m.syncErr != nil || !m.log.changedSince(list)) {
 			return fmt.Errorf("copying log %s to %s: %w", m.log.Dir(), m.dir, err)
@@ -221,6 +225,9 @@ func (m *Move) copyData(ctx context.Context, s *segment, c *segmentCopy) error {
 	from = m.source.File(diskturn.Move, from)
 	behind := trickle{disk: m.target, work: diskturn.Move, awaited: c.bytes, started: c.bytes}
 	for err == nil && m.syncErr == nil && c.bytes < size {
+		if err = m.followDeletions(s); err != nil {
+			break
+		}
 		b := buf.b[:min(int64(len(buf.b)), size-c.bytes)]
 		if err = m.pace(ctx, len(b)); err != nil {
 			break
@@ -240,6 +247,23 @@ func (m *Move) copyData(ctx context.Context, s *segment, c *segmentCopy) error {
 		m.syncErr = to.Sync()
 	}
 	return errors.Join(err, m.syncErr, to.Close())
+}
+
+// followDeletions removes the copies of deleted segments during a pass, which a throttle can make last for hours. It
+// fails if the copy of current is among them.
+func (m *Move) followDeletions(current *segment) error {
+	list := m.log.list.Load()
+	if m.followed == nil || list == m.followed {
+		return nil
+	}
+	m.followed = list
+	if err := m.removeStale(*list); err != nil {
+		return err
+	}
+	if m.copies[current] == nil {
+		return errSegmentGone
+	}
+	return nil
 }
 
 // open opens or creates a file in the new directory, for writing.
@@ -300,7 +324,7 @@ func (m *Move) copyFile(name string) error {
 // durable it calls promote, which must durably give that directory its final name, retire the old one, and return the
 // name. committer then serves the log, which keeps its HandleCache. After an error, the log stays where it was.
 func (m *Move) Finish(ctx context.Context, committer interface{ Dirty(commit.Source) }, promote func() (dir string, err error)) error {
-	m.rate, m.source, m.target = nil, nil, nil
+	m.rate, m.source, m.target, m.followed = nil, nil, nil, nil
 	l := m.log
 	defer l.keepFileLimit()
 	l.files.Lock()

@@ -59,6 +59,9 @@ type segment struct {
 	patches  atomic.Int32            // counts the calls of Log.Patch that have written to the file
 	vouched  atomic.Pointer[[]int64] // see vouchFor
 
+	// deleteHorizon is when the first tombstone of a sealed segment expires. It is 0 until the segment has been read.
+	deleteHorizon atomic.Int64
+
 	seekPoints atomic.Pointer[seekPoints] // nil unless Scrub has found damage
 	fillers    atomic.Pointer[fillers]    // see leadingFillers
 

@@ -20,8 +20,8 @@ func (s *Set) StartOver(tp TopicPartition, f *log.Follower, offset int64) error 
 }
 
 // FollowStart raises the log start offset of tp to the leader's, at most to the high watermark. It waits for the
-// checkpoint, which concurrent calls share: retention may move thousands of starts. The next retention check deletes
-// the segments below it.
+// checkpoint, which concurrent calls share: retention may move thousands of starts. The caller deletes the segments
+// below it.
 func (s *Set) FollowStart(tp TopicPartition, f *log.Follower, leadersStart int64) error {
 	moved, err := f.MoveStart(leadersStart)
 	if !moved {

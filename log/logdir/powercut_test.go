@@ -241,6 +241,9 @@ func (h *history) randomStep() {
 		h.compact(h.compacted)
 	case n == 5:
 		h.deleteRecords(r, h.random.Int64N(3))
+		if h.serial%2 == 0 {
+			h.dropTrimmed(r)
+		}
 	case n == 6:
 		h.retain(r, h.random.Int64N(2))
 	case n == 7:

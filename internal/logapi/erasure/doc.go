@@ -1,0 +1,29 @@
+// Package erasure declares what the broker needs of a log to take deleted records out of segments that stay. See
+// docs/design/deletion.md.
+package erasure
+
+import "context"
+
+// Eraser removes what the deletion of whole segments does not reach.
+type Eraser interface {
+	// Trimmed describes the segment that holds the log start offset. found is false unless that segment also has a
+	// batch of records that lies wholly below the start.
+	Trimmed() (s Segment, found bool, err error)
+	// Roll closes the active segment if it has the given base offset.
+	Roll(base int64) error
+	// DropTrimmed writes the segment that holds start again, without the batches below it. start and bound are the
+	// checkpointed log start offset and recovery point. It reports false if the segment cannot be replaced yet: it must
+	// be closed, and end at or below bound and the last stable offset.
+	DropTrimmed(ctx context.Context, start, bound int64) (done bool, err error)
+	// PrepareCompaction gives compaction work in a log that gets no records: an active segment that has reached
+	// segment.ms, and tombstones that have expired. Expired tombstones cause at most one compaction in lagMs.
+	PrepareCompaction(ctx context.Context, lagMs int64) error
+}
+
+// Segment is a segment with records below the log start offset.
+type Segment struct {
+	Base   int64
+	Active bool
+	// KeptBytes is the size of its batches from the log start on.
+	KeptBytes int64
+}

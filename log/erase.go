@@ -1,0 +1,232 @@
+package log
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"io/fs"
+	"math"
+	"sync"
+	"sync/atomic"
+	"time"
+
+	"gregor/internal/logapi/erasure"
+	"gregor/log/batch"
+	"gregor/log/compact"
+	"gregor/log/vfs"
+)
+
+// minPurgePause is the least time between two cleans for expired tombstones, which a replica may keep from going.
+const minPurgePause = time.Minute
+
+// cleaning is what the cleans of a log share.
+type cleaning struct {
+	// running is held by Clean and DropTrimmed, whose files have the same names. It is above Log.files.
+	running sync.Mutex
+	// purgeDue makes the last sealed segment count as dirty, so that a clean removes the expired tombstones.
+	purgeDue atomic.Bool
+	// purgeAfterMs is the time before which purgeDue is not set again.
+	purgeAfterMs atomic.Int64
+}
+
+// Eraser returns the operations that remove deleted records from segments that stay. Their types are internal, so they
+// are for the broker only.
+func (l *Log) Eraser() erasure.Eraser { return eraser{l} }
+
+type eraser struct{ log *Log }
+
+func (e eraser) Trimmed() (erasure.Segment, bool, error) {
+	l := e.log
+	for {
+		list, start := l.list.Load(), l.StartOffset()
+		s := (*list)[max(list.find(start), 0)]
+		if s.base >= start || l.doubtedStart() != nil {
+			return erasure.Segment{}, false, nil
+		}
+		cut, err := s.cutPoint(start)
+		trimmed := cut.pos > 0
+		if err == nil && cut.pos == batch.HeaderSize {
+			// DropTrimmed leaves an empty batch, but a message of an older format can have the same size.
+			err = s.scan(s.base, logPosition{offset: math.MaxInt64}, func(scan *scanner, _ vfs.File) (bool, error) {
+				trimmed = scan.entry.Magic < 2
+				return false, nil
+			})
+		}
+		if err != nil && l.changedSince(list) {
+			continue
+		}
+		found := erasure.Segment{Base: s.base, Active: s == list.active(), KeptBytes: s.size.Load() - cut.pos}
+		return found, err == nil && trimmed, err
+	}
+}
+
+func (e eraser) Roll(base int64) error {
+	l := e.log
+	defer l.keepFileLimit()
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	active := l.list.Load().active()
+	if err := l.writable(); err != nil || active.base != base || active.size.Load() == 0 {
+		return err
+	}
+	_, err := l.roll(active)
+	return err
+}
+
+func (e eraser) DropTrimmed(ctx context.Context, start, bound int64) (done bool, err error) {
+	l := e.log
+	if !l.cleaning.running.TryLock() {
+		return false, nil
+	}
+	defer l.cleaning.running.Unlock()
+	c := l.newErasingCleaner(ctx)
+	list := *l.list.Load()
+	i := list.find(start)
+	end, err := l.cleanEnd(list, start, 0)
+	if err != nil || i < 0 || i >= end || list[i+1].base > bound {
+		return false, err
+	}
+	if current := l.StartOffset(); current < start || current >= list[i+1].base {
+		return false, nil // the log has been truncated, or a later trim has passed the whole segment
+	}
+	err = c.dropBelowStart(list[i], start, list[i+1].base)
+	if errors.Is(err, errSegmentGone) || errors.Is(err, fs.ErrNotExist) || (err != nil && c.truncated()) {
+		return false, nil
+	}
+	return err == nil, err
+}
+
+// newErasingCleaner returns a cleaner that compacts nothing, and only reads and replaces segments.
+func (l *Log) newErasingCleaner(ctx context.Context) *cleaner {
+	return &cleaner{
+		Log: l, ctx: ctx, buf: make([]byte, chunkBytes), truncationsBefore: l.truncations.Load(),
+		filter: compact.NewFilter(nil, compact.Rules{}, nil),
+	}
+}
+
+// dropBelowStart replaces s, which ends at the offset next, with a copy that lacks the batches below start. The copy
+// keeps the name, like a compacted segment, so recovery and Apache Kafka know how to complete the swap.
+func (c *cleaner) dropBelowStart(s *segment, start, next int64) error {
+	aborted, err := c.AbortedIn(start, next)
+	if err != nil {
+		return err
+	}
+	out, err := c.newOutput(s.base)
+	if err != nil {
+		return c.writeError(err)
+	}
+	for _, a := range aborted {
+		if a.LastOffset < next { // an entry belongs to the segment of its marker
+			out.aborted.add(appendAborted(nil, a))
+		}
+	}
+	err = c.entries(s, start-1, func(b []byte) (bool, error) { return true, c.copyEntry(out, b, start) })
+	if err == nil {
+		err = out.write()
+	}
+	if err == nil {
+		err = out.finish(segments{s})
+	}
+	if err != nil {
+		return c.discardOutputs(outputs{out}, c.writeError(err))
+	}
+	return c.swap(outputs{out}, segments{s})
+}
+
+// copyEntry appends the entry b to out. Of the batch that ends just below start it keeps only the header, without which
+// a truncation to the log start would go back to the base of the segment.
+func (c *cleaner) copyEntry(out *output, b []byte, start int64) error {
+	e, from := entryAt(b, 0), len(out.buf)
+	switch {
+	case e.LastOffset >= start:
+		out.buf = append(out.buf, b...)
+	case e.Magic == 2:
+		h, err := batch.ReadHeader(b)
+		if err != nil {
+			return err
+		}
+		out.buf = batch.AppendEmpty(out.buf, &h)
+	default: // the older formats have no empty entries
+		return nil
+	}
+	e = entryAt(out.buf, from)
+	out.addToIndexes(out.end, &e)
+	out.end += int64(e.Size)
+	if len(out.buf) < len(c.buf) {
+		return nil
+	}
+	return out.write()
+}
+
+func (e eraser) PrepareCompaction(ctx context.Context, lagMs int64) error {
+	l := e.log
+	list, now := *l.list.Load(), l.now().UnixMilli()
+	if active := list.active(); active.size.Load() > 0 {
+		// The compaction of these records will also remove the tombstones that have expired by then.
+		if _, afterMs := l.rollLimits(); now > afterMs && l.oldEnoughToRoll(-1) {
+			return e.Roll(active.base)
+		}
+		return nil
+	}
+	if l.firstDirty(list) < list.active().base || now < l.cleaning.purgeAfterMs.Load() {
+		return nil
+	}
+	horizon, err := l.firstDeleteHorizon(ctx, list[max(list.find(l.StartOffset()), 0):len(list)-1])
+	if errors.Is(err, errSegmentGone) || errors.Is(err, fs.ErrNotExist) {
+		return nil
+	}
+	if err == nil && horizon <= min(l.earliestMs(), now) {
+		l.cleaning.purgeAfterMs.Store(later(now, max(lagMs, minPurgePause.Milliseconds())))
+		l.cleaning.purgeDue.Store(true)
+	}
+	return err
+}
+
+// firstDeleteHorizon returns when the first tombstone in some sealed segments expires, or math.MaxInt64. It reads each
+// segment only once.
+func (l *Log) firstDeleteHorizon(ctx context.Context, sealed segments) (int64, error) {
+	first := int64(math.MaxInt64)
+	for _, s := range sealed {
+		if s.deleteHorizon.Load() == 0 {
+			horizon, err := l.newErasingCleaner(ctx).readDeleteHorizon(s)
+			if err != nil {
+				return 0, err
+			}
+			s.deleteHorizon.Store(max(horizon, 1))
+		}
+		first = min(first, s.deleteHorizon.Load())
+	}
+	return first, nil
+}
+
+func (c *cleaner) readDeleteHorizon(s *segment) (int64, error) {
+	first := int64(math.MaxInt64)
+	var reader batch.Reader
+	defer reader.Release()
+	err := c.entries(s, s.base, func(b []byte) (bool, error) {
+		if entryAt(b, 0).Magic < 2 {
+			return true, nil
+		}
+		h, err := batch.ReadHeader(b)
+		horizon, stamped := h.DeleteHorizon()
+		if err != nil || !stamped || horizon >= first || h.Control() {
+			return true, err
+		}
+		// A batch keeps its horizon when its tombstones are gone, so the records have to tell.
+		err = reader.Reset(b, 0)
+		for record := new(batch.Record); err == nil && reader.Next(record); {
+			if record.Value == nil {
+				first = horizon
+			}
+		}
+		return true, cmp.Or(err, reader.Err())
+	})
+	return first, err
+}
+
+// eraseFromCommitLog has the commit log overwrite its copies of records that have left the log.
+func (l *Log) eraseFromCommitLog() {
+	if c := l.commitLog.Load(); c != nil {
+		c.RequestErasure()
+	}
+}
