@@ -143,6 +143,7 @@ func (b *instance) startFetchers(fence *controlapi.Fence, repairer *repair.Repai
 		Dirs:        b.store.Dirs,
 		DiskAlarm:   s.storage.diskAlarm,
 		AdmitCopy:   s.storage.disks.AdmitCopy,
+		StartMoved:  b.maintenance.StartMoved,
 		Arbiter:     repairer,
 		Keeper:      b.store.Ledger,
 		Settings:    b.settings.Current,

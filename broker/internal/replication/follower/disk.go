@@ -162,7 +162,11 @@ func (f *fetcher) moveStart(p *partition, start int64) error {
 		return err
 	}
 	defer p.Log.WakeAll() // the fetch sessions of consumers pass the new start on
-	return f.Dirs.FollowStart(p.ID(), p.follower, start)
+	err := f.Dirs.FollowStart(p.ID(), p.follower, start)
+	if err == nil && f.StartMoved != nil {
+		f.StartMoved(p.Partition)
+	}
+	return err
 }
 
 // startMoved tells the leader of the new log start, for which a DeleteRecords may be waiting.

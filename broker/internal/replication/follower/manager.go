@@ -26,10 +26,12 @@ type Config struct {
 	DiskAlarm   *replica.DiskAlarm
 	// AdmitCopy returns an error if the disk of a partition has no room for size more bytes.
 	AdmitCopy func(p *replica.Partition, size int) error
-	Arbiter   Arbiter
-	Keeper    Keeper
-	Settings  func() *config.Server
-	Logger    *slog.Logger
+	// StartMoved, if set, is called when a replica has followed the log start of its leader. It must not block.
+	StartMoved func(*replica.Partition)
+	Arbiter    Arbiter
+	Keeper     Keeper
+	Settings   func() *config.Server
+	Logger     *slog.Logger
 }
 
 // Manager assigns the partitions that this broker follows to fetchers. It is safe for concurrent use.

@@ -36,6 +36,7 @@ type cleaner struct {
 	pacer      pacing.Pacer
 	supervisor *jobs.Supervisor
 	changed    signal // the settings changed
+	sweepDue   signal // Manager.sweepDue
 
 	mu         sync.Mutex                           // guards what follows
 	partitions map[*replica.Partition]cleaningState // those that are being compacted or have failed
@@ -138,6 +139,7 @@ func (c *cleaner) cleanSome(ctx context.Context, conf config.Cleaner) bool {
 		return false
 	}
 	c.cleanAll(ctx, claimed, conf, worker)
+	c.sweepDue.notify() // the replaced segments would otherwise stay until the next retention check
 	for _, p := range claimed {
 		c.release(p)
 	}
@@ -162,6 +164,12 @@ func (c *cleaner) claimDirtiest(ctx context.Context) (claimed []*replica.Partiti
 		conf := c.policies.of(p.Topic)
 		if !conf.CleanupPolicy.Compact || !c.available(p) || p.CompactionDelayed() {
 			return
+		}
+		if conf.MaxCompactionLagMs < math.MaxInt64 {
+			if err := p.Log.Eraser().PrepareCompaction(ctx, conf.MaxCompactionLagMs); err != nil {
+				c.failed(p, err)
+				return
+			}
 		}
 		found, state, err := c.examine(p, conf)
 		if err != nil {

@@ -32,6 +32,7 @@ type Manager struct {
 	cleaner        *cleaner
 	checks         checks
 	schedules      schedules
+	trims          trims
 	topicsChanged  signal
 	retentionDue   signal
 	altered        sync.Map // its keys are the topics that wait for a check of their own
@@ -54,6 +55,7 @@ func New(
 	now func() time.Time,
 ) *Manager {
 	shared := &policies{settings: settings}
+	sweepDue := newSignal()
 	return &Manager{
 		catalog: catalog, settings: settings, logger: logger, now: now, policies: shared,
 		retention:     supervisor.Job(retentionSpec()),
@@ -63,7 +65,8 @@ func New(
 		retentionDue:  newSignal(),
 		alteredDue:    newSignal(),
 		localDue:      newSignal(),
-		sweepDue:      newSignal(),
+		sweepDue:      sweepDue,
+		trims:         trims{changed: newSignal(), job: supervisor.Job(trimSpec()), all: make(map[*replica.Partition]*trimmed)},
 		started:       make(chan struct{}),
 		cleaner: &cleaner{
 			catalog: catalog, settings: settings, logger: logger, now: now, policies: shared,
@@ -71,6 +74,7 @@ func New(
 			jobs:       make(map[*replica.Partition]*jobs.Job),
 			failures:   make(map[*replica.Partition]int),
 			changed:    newSignal(),
+			sweepDue:   sweepDue,
 			partitions: make(map[*replica.Partition]cleaningState),
 		},
 	}
@@ -84,6 +88,7 @@ func (m *Manager) Start(dirs *logdir.Set) {
 	close(m.started)
 	m.running.Go(func() { m.runTicks(ctx) })
 	m.running.Go(func() { m.runRetention(ctx) })
+	m.running.Go(func() { m.runTrims(ctx) })
 	if m.settings().Cleaner.Enable {
 		m.running.Go(func() { m.cleaner.run(ctx) })
 	}

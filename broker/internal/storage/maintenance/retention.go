@@ -166,6 +166,7 @@ func (m *Manager) advanceStarts(
 ) (due []expiry) {
 	checkBegan := time.Now()
 	forEachLogOf(ctx, topics, func(p *replica.Partition) {
+		m.noticeTrim(p)
 		announced := p.Topic.Config()
 		done := m.Announce(ctx, Expiry{Partition: p, Began: checkBegan})
 		began := time.Now()

@@ -1,0 +1,243 @@
+package maintenance
+
+import (
+	"cmp"
+	"context"
+	"fmt"
+	"sync"
+	"time"
+
+	"gregor/broker/internal/core/jobs"
+	"gregor/broker/internal/core/systemtopic"
+	"gregor/broker/internal/replication/replica"
+	"gregor/internal/limits/backoff"
+	"gregor/internal/logapi/erasure"
+)
+
+// Retention deletes whole segments, so a trim that ends inside one leaves records there. If that is the active segment,
+// as after a trim to the end, it is closed. Should it hold later records too, the next visit writes it again without
+// the trimmed ones, unless further trims have passed it. So a partition is rolled at most once in visitInterval however
+// often it is trimmed, and that rule copies no record twice.
+
+const (
+	// trimDelay lets the trims of many partitions share a round.
+	trimDelay = 5 * time.Second
+	// visitInterval is the least time between two visits of a partition.
+	visitInterval = time.Minute
+	// maxRemainder is how much may be copied of a segment that was closed already, once trims have paused. That covers
+	// a trim to the end which a roll or a restart has overtaken.
+	maxRemainder = 16 << 20
+	noSegment    = -1
+)
+
+// trims has the partitions whose log starts have moved lately.
+type trims struct {
+	changed signal
+	job     *jobs.Job
+
+	mu  sync.Mutex
+	all map[*replica.Partition]*trimmed
+}
+
+// trimmed is the state of one such partition.
+type trimmed struct {
+	due time.Time // of the next visit
+	// noticed says that the start may have moved since the last visit began.
+	noticed bool
+	// start is the log start offset at the last visit, or -1.
+	start int64
+	// wasActive is the base offset of the segment that was active when the log start moved into it, or noSegment.
+	wasActive int64
+}
+
+func trimSpec() jobs.Spec {
+	spec := retentionSpec()
+	spec.Symptom = "trimmed records cannot be removed from their segments"
+	spec.Stall = time.Hour // the copy of a segment takes turns on the disk
+	return spec
+}
+
+// StartMoved has the records below the log start of p removed from the disk soon. It does not block.
+func (m *Manager) StartMoved(p *replica.Partition) {
+	ts := &m.trims
+	holder, active := p.Log.SegmentAt(p.Log.StartOffset()), p.Log.SegmentAt(p.Log.EndOffset())
+	ts.mu.Lock()
+	defer ts.mu.Unlock()
+	t := ts.all[p]
+	if t == nil {
+		t = &trimmed{due: time.Now().Add(trimDelay), start: -1, wasActive: noSegment}
+		ts.all[p] = t
+		ts.changed.notify()
+	}
+	t.noticed = true
+	if holder == active {
+		t.wasActive = active.Base()
+	}
+}
+
+// noticeTrim is StartMoved for a log whose start lies inside a segment.
+func (m *Manager) noticeTrim(p *replica.Partition) {
+	if start := p.Log.StartOffset(); p.Log.SegmentAt(start).Base() < start {
+		m.StartMoved(p)
+	}
+}
+
+// visit is one look at a partition.
+type visit struct {
+	partition *replica.Partition
+	before    trimmed
+	start     int64
+	// again says that the partition needs another visit, even if its start stays.
+	again bool
+}
+
+// takeDue begins the visits that are due.
+func (ts *trims) takeDue() (visits []*visit) {
+	ts.mu.Lock()
+	defer ts.mu.Unlock()
+	now := time.Now()
+	for p, t := range ts.all {
+		switch {
+		case now.Before(t.due):
+		case !t.noticed || gone(p):
+			delete(ts.all, p)
+		default:
+			v := &visit{partition: p, before: *t, start: p.Log.StartOffset()}
+			visits = append(visits, v)
+			t.due, t.noticed, t.start = now.Add(visitInterval), false, v.start
+		}
+	}
+	return visits
+}
+
+// finish ends visits, and reports whether any partition is left to watch.
+func (ts *trims) finish(visits []*visit) bool {
+	ts.mu.Lock()
+	defer ts.mu.Unlock()
+	for _, v := range visits {
+		t := ts.all[v.partition]
+		t.noticed = t.noticed || v.again
+	}
+	return len(ts.all) > 0
+}
+
+// runTrims visits the trimmed partitions until ctx ends. It sleeps while there are none.
+func (m *Manager) runTrims(ctx context.Context) {
+	for {
+		select {
+		case <-ctx.Done():
+			return
+		case <-m.trims.changed:
+		}
+		for more := true; more && backoff.Sleep(ctx, trimDelay) == nil; {
+			visits := m.trims.takeDue()
+			if len(visits) > 0 {
+				_ = m.trims.job.Do(ctx, func(ctx context.Context) error { return m.visitAll(ctx, visits) })
+			}
+			more = m.trims.finish(visits)
+		}
+		m.trims.job.Forget() // a partition that still fails is not dropped
+	}
+}
+
+// visitAll rolls and deletes first, so that these quick steps wait for no copy.
+func (m *Manager) visitAll(ctx context.Context, visits []*visit) error {
+	failures := map[*replica.Partition]error{}
+	var due []expiry
+	var copies []*visit
+	for _, v := range visits {
+		began, p := time.Now(), v.partition
+		needsCopy, err := v.examine()
+		if err != nil {
+			failures[p] = err
+		}
+		if needsCopy {
+			copies = append(copies, v)
+		}
+		if segments, _ := p.Log.SizeBelow(p.Log.StartOffset()); segments > 0 {
+			due = append(due, expiry{partition: p, due: true})
+		}
+		m.trims.job.Progress()
+		if v.again && !pause(ctx, time.Since(began)) {
+			return nil
+		}
+	}
+	m.deleteAll(ctx, due, failures)
+	if len(due) > 0 {
+		m.sweepDue.notify()
+	}
+	m.dropTrimmed(ctx, copies, failures)
+	for _, v := range visits {
+		if err := failures[v.partition]; err != nil {
+			v.again = !interrupted(err)
+		}
+	}
+	return firstFailure(failures)
+}
+
+// examine closes an active segment with trimmed records, and reports whether a closed one is to be written again.
+func (v *visit) examine() (needsCopy bool, err error) {
+	p := v.partition
+	if err := p.Log.Err(); err != nil || systemtopic.Named(p.Topic.Name) != nil {
+		return false, err
+	}
+	s, found, err := p.Log.Eraser().Trimmed()
+	switch {
+	case !found:
+		return false, err
+	case s.Active:
+		v.again = true
+		return false, p.Log.Eraser().Roll(s.Base)
+	}
+	v.again = s.Base == v.before.wasActive || s.KeptBytes <= maxRemainder
+	return v.again && v.worthCopying(s), nil
+}
+
+// worthCopying leaves a segment alone that the next trims may pass anyway.
+func (v *visit) worthCopying(s erasure.Segment) bool {
+	visitedBefore := v.before.start >= 0
+	return visitedBefore && (s.Base == v.before.wasActive || v.start == v.before.start)
+}
+
+// dropTrimmed writes segments again without their trimmed records. As for compaction, one checkpoint comes first.
+func (m *Manager) dropTrimmed(ctx context.Context, visits []*visit, failures map[*replica.Partition]error) {
+	if len(visits) == 0 {
+		return
+	}
+	for _, v := range visits {
+		if l := v.partition.Log; l.RecoveryPoint() < l.HighWatermark() {
+			_ = l.Flush() // a failure takes the log offline, which the copy then reports
+		}
+	}
+	unstored := m.dirs.Checkpoint()
+	for _, v := range visits {
+		began, p := time.Now(), v.partition
+		done, err := false, unstored
+		if err == nil {
+			bound := min(p.Log.RecoveryPoint(), m.dirs.CheckpointedRecoveryPoint(p.ID()))
+			done, err = p.Log.Eraser().DropTrimmed(ctx, v.start, bound)
+		}
+		if err != nil {
+			failures[p] = cmp.Or(failures[p], fmt.Errorf("removing the records below offset %d: %w", v.start, err))
+		}
+		if done {
+			m.trims.copied(v)
+			m.sweepDue.notify()
+			m.logger.Info("trimmed records removed from their segment", "topic", p.Topic.Name, "partition", p.Index,
+				"log_start_offset", v.start)
+		}
+		m.trims.job.Progress()
+		if !pause(ctx, time.Since(began)) {
+			return
+		}
+	}
+}
+
+// copied notes that the segment has had the one copy that its size does not limit.
+func (ts *trims) copied(v *visit) {
+	ts.mu.Lock()
+	defer ts.mu.Unlock()
+	if t := ts.all[v.partition]; t.wasActive == v.before.wasActive {
+		t.wasActive = noSegment
+	}
+}
