@@ -1,14 +1,17 @@
 package command_test
 
 import (
+	"fmt"
 	"os"
 	"path/filepath"
+	"strings"
 	"testing"
 
 	"gregor/cmd/gregor/internal/clitest"
 	"gregor/cmd/gregor/internal/clitest/embedtest"
 	"gregor/cmd/gregor/internal/command/produce"
 	"gregor/cmd/gregor/internal/command/topic"
+	"gregor/internal/testkit/waittest"
 )
 
 func TestRepeatedTrimFailsUntilItIsStored(t *testing.T) {
@@ -27,4 +30,30 @@ func TestRepeatedTrimFailsUntilItIsStored(t *testing.T) {
 	}
 	clitest.Check(t, os.RemoveAll(obstacle))
 	topics.Prints("Nothing to change.", "trim", "orders", "--before", "2")
+}
+
+func TestDeletionsNameTheCopiesThatStay(t *testing.T) {
+	t.Parallel()
+	b := embedtest.StartBroker(t, "gregor.remote.url=file://"+t.TempDir(), "gregor.archive.dir="+t.TempDir(),
+		"gregor.backup.scope=all", "gregor.remote.backup.interval.ms=100")
+	topics := b.Command(topic.Command)
+	producer := b.Command(produce.Command)
+	producer.Stdin = "a\n"
+	topics.Output("create", "both", "-p", "1", "--config", "gregor.archive=true")
+	topics.Output("create", "neither", "-p", "1", "--config", "gregor.backup.enable=false")
+	// names returns which copies a command mentions on standard error.
+	names := func(args ...string) string {
+		producer.Output(args[1])
+		stdout, stderr, err := topics.Run(args...)
+		clitest.Check(t, err)
+		if strings.Contains(stdout, "keeps") {
+			t.Errorf("%v prints %q", args, stdout)
+		}
+		return fmt.Sprint(strings.Contains(stderr, "The backup keeps"), strings.Contains(stderr, "The archive keeps"))
+	}
+	// The backup applies from its first moment on.
+	waittest.Until(t, func() error { return waittest.Equal(names("trim", "both", "--before", "end"), "true true") })
+	clitest.Check(t, waittest.Equal(names("trim", "neither", "--before", "end"), "false false"))
+	clitest.Check(t, waittest.Equal(names("delete", "both"), "true true"))
+	clitest.Check(t, waittest.Equal(names("delete", "neither"), "false false"))
 }

@@ -14,7 +14,6 @@ import (
 	"gregor/cmd/gregor/internal/client/question"
 	"gregor/cmd/gregor/internal/term/terminal"
 	"gregor/cmd/gregor/internal/term/usage"
-	"gregor/internal/protocol"
 )
 
 // schemasTopic is where registries keep their schemas. Brokers do not mark it as internal.
@@ -61,19 +60,20 @@ func deleteCommand(s *admin.Session) *cobra.Command {
 			return err
 		}
 		subject := terminal.Count(len(names), "topic")
-		covered := askBackup(ctx, s, protocol.PlannedDeletion{Topics: names})
+		kept := findCopies(ctx, s, names...)
 		return s.Execute(ctx, admin.Change{
 			Plan:         topics,
 			Show:         inventory.Table(topics),
-			Consequences: deletionConsequences(names, covered.Topics),
+			Consequences: deletionConsequences(names, kept.backup.Topics),
 			Question:     "Delete " + subject + " with all records?",
 			Apply: func(ctx context.Context) error {
-				point := storeLastMoment(ctx, s, covered)
+				point := storeLastMoment(ctx, s, kept.backup)
 				responses, err := s.Admin.DeleteTopics(ctx, names...)
 				errs := []error{err}
 				for _, r := range responses.Sorted() {
 					errs = append(errs, topicError(r.Topic, r.Err, r.ErrMessage))
 					if r.Err == nil {
+						kept.report(s, r.Topic)
 						adviseRestore(s, r.Topic, point)
 					}
 				}

@@ -8,6 +8,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"gregor/cmd/gregor/internal/client/admin"
+	"gregor/cmd/gregor/internal/client/question"
 	"gregor/cmd/gregor/internal/term/terminal"
 	"gregor/cmd/gregor/internal/term/usage"
 	changes "gregor/internal/admin"
@@ -41,7 +42,7 @@ func trimCommand(s *admin.Session) *cobra.Command {
   gregor topic trim orders --before end`,
 		Args:              usage.Args,
 		ValidArgsFunction: completeOneTopic(s),
-		RunE:              s.Run(o.run),
+		RunE:              question.Run(s, o.run),
 	}
 	admin.AddPositionFlag(c, &o.before, "before", "", "the first record to keep (required)")
 	c.Flags().StringArrayVarP(&o.partitions, "partitions", "p", nil, "only these `PARTITIONS`, such as 0-3,7")
@@ -61,7 +62,13 @@ func (o *trimming) run(ctx context.Context, args []string) error {
 		change = describeTrim(args[0], plan)
 	}
 	change.Time = plan.Time
-	change.Apply = func(ctx context.Context) error { return plan.Apply(ctx, o.Transport()) }
+	change.Apply = func(ctx context.Context) error {
+		if err := plan.Apply(ctx, o.Transport()); err != nil || len(plan.Cuts) == 0 {
+			return err
+		}
+		findCopies(ctx, o.Session, args[0]).report(o.Session, args[0])
+		return nil
+	}
 	change.Recheck = func(ctx context.Context) error {
 		current, err := o.plan(ctx, args[0], plan.Token)
 		if err == nil && current.Token != plan.Token {
