@@ -21,7 +21,7 @@ func TestSeriesOfChangesDoesNotKeepRetentionBusy(t *testing.T) {
 		topics[i] = fmt.Sprint("t", i)
 	}
 	b := brokertest.New(t, broker.Config{}, t.TempDir(), "gregor.apply.topics", strings.Join(topics, ","))
-	visits := make(chan time.Time, 30)
+	visits := make(chan time.Time, 40)
 	brokertest.Replace(b, func(m *maintenance.Manager) *maintenance.Manager {
 		m.AddKeeper(func(p *replica.Partition, _ *config.Topic, r log.Retention) log.Retention {
 			if p.Topic.Name == "t0" {
@@ -38,11 +38,11 @@ func TestSeriesOfChangesDoesNotKeepRetentionBusy(t *testing.T) {
 	b.MustStart()
 	manager(b).ConfigChanged()
 	first := <-visits
-	for range 28 {
+	for range 38 {
 		<-visits
 	}
-	// A check visits a log up to three times, and is followed by a rest of 20 ms.
+	// A check visits a log up to four times, and is followed by a rest of 20 ms.
 	if took := (<-visits).Sub(first); took < 150*time.Millisecond {
-		t.Errorf("retention has visited a log 30 times in %v", took)
+		t.Errorf("retention has visited a log 40 times in %v", took)
 	}
 }

@@ -167,10 +167,10 @@ func (m *Manager) advanceStarts(
 	checkBegan := time.Now()
 	forEachLogOf(ctx, topics, func(p *replica.Partition) {
 		m.noticeTrim(p)
-		announced := p.Topic.Config()
+		announced, kept := p.Topic.Config(), m.keptNow(p)
 		done := m.Announce(ctx, Expiry{Partition: p, Began: checkBegan})
 		began := time.Now()
-		limits, err := m.limitsNow(ctx, p)
+		limits, err := m.limitsNow(ctx, p, kept)
 		m.retentionFailed(failures, p, err)
 		if p.Topic.Config() != announced { // the witness has not seen what the new limits delete
 			m.CheckRetention()
@@ -187,9 +187,19 @@ func (m *Manager) advanceStarts(
 	return due
 }
 
-// limitsNow returns the retention that a check applies to p, after running its schedule if that is due. During a pause
-// and after an error it keeps everything above the log start.
-func (m *Manager) limitsNow(ctx context.Context, p *replica.Partition) (log.Retention, error) {
+// keptNow returns what keeps records of p from deletion. A check takes it before the witness's forecast, because records
+// that are released after that would be deleted without being counted.
+func (m *Manager) keptNow(p *replica.Partition) log.Retention {
+	conf, paused := m.policies.state(p.Topic)
+	if paused {
+		return log.Forever().Keeping(0, log.KeepUnlimited)
+	}
+	return m.protect(p, conf, log.Forever())
+}
+
+// limitsNow returns the retention that a check applies to p, after running its schedule if that is due. It also keeps
+// what an earlier keptNow does. During a pause and after an error it keeps everything above the log start.
+func (m *Manager) limitsNow(ctx context.Context, p *replica.Partition, kept log.Retention) (log.Retention, error) {
 	conf, paused := m.policies.state(p.Topic)
 	if paused {
 		return log.Forever(), nil
@@ -199,7 +209,9 @@ func (m *Manager) limitsNow(ctx context.Context, p *replica.Partition) (log.Rete
 		return log.Forever(), err
 	}
 	m.schedules.record(p.Log, latest)
-	return latest.limit(m.protect(p, conf, Limits(conf))), nil
+	limits := Limits(conf)
+	kept.Ms, kept.Bytes = limits.Ms, limits.Bytes
+	return latest.limit(m.protect(p, conf, kept)), nil
 }
 
 // deleteAll writes the log start offsets to their checkpoint and deletes the segments below them.
