@@ -1,6 +1,6 @@
 # gregor beside Apache Kafka on this machine, see compat/bench/README.md. The root Makefile includes this file.
 # BENCH holds flags, for example: make bench BENCH="-quick -target gregor -run produce"
-.PHONY: bench bench-quick bench-summary bench-steady bench-growth bench-test
+.PHONY: bench bench-quick bench-manual bench-summary bench-steady bench-growth bench-test
 BENCH ?=
 RUN_BENCH = cd compat/bench && go build -o ../../bin/bench . && exec ../../bin/bench
 
@@ -10,7 +10,10 @@ bench: ## Benchmark gregor beside Apache Kafka
 bench-quick: ## Benchmark the headline rows in under ten minutes
 	$(RUN_BENCH) -quick -suite headline $(BENCH)
 
-bench-summary: ## Measure the table of single workloads in docs/reference/benchmarks.md, into bin/
+bench-manual: ## Measure docs/reference/benchmarks.md again, and write its tables and its chart
+	$(RUN_BENCH) -suite manual -save ../../bin/benchmark.json -page ../../docs/reference/benchmarks.md $(BENCH)
+
+bench-summary: ## Measure a longer table of single workloads, into bin/
 	$(RUN_BENCH) -suite summary -save ../../bin/benchmark.json -summary ../../bin $(BENCH)
 
 bench-steady: ## Add the steady load and the chart to the results of bench-summary

@@ -23,7 +23,7 @@ func (s *sitting) clusterStage(ctx context.Context) {
 	for _, w := range s.options.workloads(work.Cluster) {
 		for round := range s.options.clusterRounds {
 			for _, k := range s.kinds {
-				if ctx.Err() != nil || !s.options.runsOn(w, k.Name, round) {
+				if ctx.Err() != nil || !s.options.runsOn(w, k.Name) {
 					continue
 				}
 				s.runRound(w, round, k, func(t *trial) (work.Values, error) {

@@ -66,7 +66,7 @@ type options struct {
 	page    string
 	merge   bool
 	settle  time.Duration // bound of the wait for a quiet disk
-	brief   bool          // the suite is summary
+	brief   bool          // the suite is summary or manual
 	long    time.Duration // window of a workload that is Long
 	volume  volume.Limits
 	steady  steady.Options
@@ -104,9 +104,9 @@ func parse(args []string) (*options, error) {
 	fs.StringVar(&o.page, "page", "", "put the headline rows into this Markdown page, and benchmark.svg beside it")
 	fs.StringVar(&o.from, "from", "", "measure nothing; report the results in this file, which -save wrote")
 	fs.StringVar(&o.summary, "summary", "", "write the headline rows to benchmark.md and benchmark.svg in this folder")
-	fs.Func("suite", "only the workloads of headline, steady or summary, by default on gregor and kafka, and the summary on kafka-sync too", func(name string) (err error) {
+	fs.Func("suite", "only the workloads of headline, steady, summary or manual, by default on gregor and kafka, and the last two on kafka-sync too", func(name string) (err error) {
 		o.suite, err = suite(name)
-		o.brief = name == "summary"
+		o.brief = name == "summary" || name == "manual"
 		return err
 	})
 	fs.Func("set", "key=value for gregor's --set; may be repeated", func(kv string) error {
@@ -210,8 +210,12 @@ func suite(name string) ([]string, error) {
 			produce-lz4 produce-zstd produce-one-in-flight raw-fetch start-empty tls-produce tls-fetch
 			replication-produce replication-ack-500 replication-create replication-kill-controller
 			volume-ack volume-java-1 volume-java-6 volume-replication`), nil
+	case "manual":
+		return strings.Fields(`ack-6 end-to-end produce-1k produce-lz4 produce-one-in-flight raw-fetch start-empty
+			tls-produce tls-fetch replication-produce replication-ack-500 replication-kill-controller
+			volume-ack volume-java-1 volume-java-6 steady-timeline steady-stall steady-secure steady-sweep`), nil
 	}
-	return nil, errors.New("want headline, steady or summary")
+	return nil, errors.New("want headline, steady, summary or manual")
 }
 
 // workloads returns the workloads of a stage that were asked for.

@@ -17,17 +17,16 @@ import (
 )
 
 func TestSuitesNameWorkloads(t *testing.T) {
-	summary, err := suite("summary")
-	if err != nil {
-		t.Fatal(err)
-	}
-	headline, err := suite("headline")
-	if err != nil {
-		t.Fatal(err)
-	}
-	for _, name := range slices.Concat(summary, headline) {
-		if !slices.ContainsFunc(work.All(), func(w work.Workload) bool { return w.Name == name }) {
-			t.Errorf("no workload %s", name)
+	for _, name := range []string{"summary", "headline", "steady", "manual"} {
+		o, err := parse([]string{"-from", "saved.json", "-suite", name})
+		if err != nil {
+			t.Fatal(err)
+		}
+		all := append(o.steady.Workloads(true), work.All()...)
+		for _, wanted := range o.suite {
+			if !slices.ContainsFunc(all, func(w work.Workload) bool { return w.Name == wanted }) {
+				t.Errorf("%s: no workload %s", name, wanted)
+			}
 		}
 	}
 }
@@ -42,8 +41,8 @@ func TestBaseRunsBesideGregor(t *testing.T) {
 		t.Errorf("targets %q, want %q", o.targets, want)
 	}
 	for _, w := range work.All() {
-		if !o.runsOn(w, report.GregorBase, 2) || o.runsOn(w, report.KafkaSynced, 1) {
-			t.Errorf("%s: the base must have all rounds, and %s only one", w.Name, report.KafkaSynced)
+		if !o.runsOn(w, report.GregorBase) || o.runsOn(w, report.KafkaSynced) && w.Stage != work.Stream {
+			t.Errorf("%s: the base must run in all stages, and %s only in one", w.Name, report.KafkaSynced)
 		}
 	}
 	if _, err := parse([]string{"-target", report.GregorBase}); err == nil {

@@ -172,12 +172,6 @@ func (s *sitting) describe() error {
 		about += fmt.Sprintf(", %v on average for a durable write of 4 KiB", s.settler.Quiet.Round(time.Microsecond))
 	}
 	about += ".\n" + o.aboutRounds()
-	if o.brief {
-		about += " The local disk's baselines have one round."
-		if slices.Contains(o.targets, report.KafkaSynced) {
-			about += " So has Kafka with `flush.messages=1`."
-		}
-	}
 	about += o.aboutVolume()
 	if o.zooKeeper {
 		about += "\nThree gregors keep their metadata in ZooKeeper."
@@ -232,7 +226,7 @@ func (s *sitting) stage(ctx context.Context, stage work.Stage) {
 	for _, w := range s.options.workloads(stage) {
 		for round := range s.options.rounds {
 			for i, k := range s.kinds {
-				if ctx.Err() != nil || !s.options.runsOn(w, k.Name, round) || w.AllRounds && round > 0 {
+				if ctx.Err() != nil || !s.options.runsOn(w, k.Name) || w.AllRounds && round > 0 {
 					continue
 				}
 				s.runRound(w, round, k, func(t *trial) (values work.Values, err error) {
@@ -251,18 +245,14 @@ func (s *sitting) stage(ctx context.Context, stage work.Stage) {
 	}
 }
 
-// runsOn reports whether a round of a workload is for a broker. One about old clients is for the Kafka that serves
-// them, and the others are for the newest.
-func (o *options) runsOn(w work.Workload, broker string, round int) bool {
-	if o.glances(broker) && (w.NoSyncs || w.Stage != work.Stream || round > 0) {
+// runsOn reports whether a workload is for a broker. One about old clients is for the Kafka that serves
+// them, and the others are for the newest. To save time, the summary warms only one JVM of a Kafka that syncs.
+func (o *options) runsOn(w work.Workload, broker string) bool {
+	if o.brief && broker == report.KafkaSynced && (w.NoSyncs || w.Stage != work.Stream) {
 		return false
 	}
 	return broker == report.Gregor || broker == report.GregorBase || !w.Alone && w.Old == (broker == report.KafkaOld)
 }
-
-// glances reports whether the summary saves time on a broker, which then has one round, one JVM and a short warm-up.
-// A Kafka that syncs is far behind the others and waits for the disk, so more of these would change little.
-func (o *options) glances(broker string) bool { return o.brief && broker == report.KafkaSynced }
 
 // start brings up a broker that lives through a stage, warm and paused.
 func (s *sitting) start(t *trial, stage work.Stage) (*target.Broker, error) {

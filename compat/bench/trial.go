@@ -49,9 +49,6 @@ func (s *sitting) newTrial(w work.Workload, round int, k *target.Kind) *trial {
 		ClusterConfig: s.clusterConfig(), Brief: o.brief, Rounds: o.rounds, Recorder: t, Settler: s.settler,
 		Round: round, Unsynced: k.JVM() && k.Name != report.KafkaSynced, Volume: o.volume, Java: s.java,
 	}
-	if o.glances(k.Name) {
-		t.env.WarmLimit /= 5
-	}
 	if o.brief {
 		t.env.Warm = min(t.env.Warm, time.Second)
 	}

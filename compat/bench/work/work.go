@@ -206,9 +206,9 @@ func (e *Env) sub(name string) *Env {
 }
 
 // baseline runs a measurement that needs no broker, with the broker paused and nothing dirty. Only gregor's goals refer
-// to baselines, so Kafka's runs leave them out. The summary measures them only in its first round.
+// to baselines, so Kafka's runs leave them out.
 func (e *Env) baseline(measure func() error) error {
-	if e.Kind.JVM() || e.bareServer != nil || e.Brief && e.Round > 0 {
+	if e.Kind.JVM() || e.bareServer != nil {
 		return nil
 	}
 	if err := errors.Join(e.Broker.Pause(), e.Settle()); err != nil {
