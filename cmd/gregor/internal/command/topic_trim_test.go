@@ -10,6 +10,7 @@ import (
 	"gregor/cmd/gregor/internal/clitest"
 	"gregor/cmd/gregor/internal/clitest/embedtest"
 	"gregor/cmd/gregor/internal/command/produce"
+	"gregor/cmd/gregor/internal/command/queue"
 	"gregor/cmd/gregor/internal/command/topic"
 	"gregor/internal/testkit/waittest"
 )
@@ -56,4 +57,11 @@ func TestDeletionsNameTheCopiesThatStay(t *testing.T) {
 	clitest.Check(t, waittest.Equal(names("trim", "neither", "--before", "end"), "false false"))
 	clitest.Check(t, waittest.Equal(names("delete", "both"), "true true"))
 	clitest.Check(t, waittest.Equal(names("delete", "neither"), "false false"))
+
+	queues := b.Command(queue.Command)
+	queues.Output("create", "jobs", "--group", "workers")
+	awaitText(t, queues.Run, "once they leave the backup", "delete", "jobs", "--dry-run")
+	_, stderr, err := queues.Run("delete", "jobs", "--yes")
+	clitest.Check(t, err)
+	clitest.Check(t, waittest.Equal(strings.Count(stderr, "The backup keeps"), 3)) // jobs, retries, dead letters
 }

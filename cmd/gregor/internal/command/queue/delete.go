@@ -12,6 +12,7 @@ import (
 
 	"gregor/cmd/gregor/internal/client/admin"
 	"gregor/cmd/gregor/internal/client/connect"
+	"gregor/cmd/gregor/internal/client/inventory"
 	"gregor/cmd/gregor/internal/client/question"
 	"gregor/cmd/gregor/internal/term/terminal"
 	"gregor/cmd/gregor/internal/term/usage"
@@ -47,10 +48,15 @@ func (d *deletion) run(ctx context.Context, args []string) error {
 	if err != nil {
 		return err
 	}
+	topics := r.droppedTopics()
+	copies, consequences := inventory.FindCopies(ctx, d.Session, topics...), admin.Consequences(consequence.DeleteQueue)
+	if len(topics) > 0 && len(copies.Backup.Topics) == len(topics) {
+		consequences[0].Text += " once they leave the backup"
+	}
 	return d.Execute(ctx, admin.Change{
 		Plan:         r.parts,
 		Show:         r.show,
-		Consequences: admin.Consequences(consequence.DeleteQueue),
+		Consequences: consequences,
 		Question:     fmt.Sprintf("Delete queue %q of group %q?", r.Topic, r.Group),
 		Recheck: func(ctx context.Context) error {
 			again, err := d.plan(ctx, args[0])
@@ -59,9 +65,18 @@ func (d *deletion) run(ctx context.Context, args []string) error {
 			}
 			return err
 		},
-		Apply: func(ctx context.Context) error { return d.apply(ctx, r) },
+		Apply: func(ctx context.Context) error { return d.apply(ctx, r, copies) },
 		Done:  fmt.Sprintf("Deleted queue %q of group %q.", r.Topic, r.Group),
 	})
+}
+
+func (r *removal) droppedTopics() (names []string) {
+	for _, part := range r.parts {
+		if part.Type == topicPart && part.Action == drop {
+			names = append(names, part.Name)
+		}
+	}
+	return names
 }
 
 func (r *removal) show(p *terminal.Page) {
@@ -75,13 +90,16 @@ func (r *removal) show(p *terminal.Page) {
 }
 
 // apply begins with the share group, for which the broker refuses the change if a worker has joined meanwhile.
-func (d *deletion) apply(ctx context.Context, r *removal) error {
+func (d *deletion) apply(ctx context.Context, r *removal, copies inventory.Copies) error {
 	for i, part := range r.parts {
 		if err := d.remove(ctx, r, part); err != nil {
 			if err = fmt.Errorf("%s %q: %w", part.Type, part.Name, err); i > 0 {
 				return fmt.Errorf("%w; the queue is partly deleted, so run the command again", err)
 			}
 			return err
+		}
+		if part.Type == topicPart {
+			copies.Report(d.Session, part.Name)
 		}
 	}
 	if r.parts[0].Action == keep {

@@ -60,20 +60,20 @@ func deleteCommand(s *admin.Session) *cobra.Command {
 			return err
 		}
 		subject := terminal.Count(len(names), "topic")
-		kept := findCopies(ctx, s, names...)
+		kept := inventory.FindCopies(ctx, s, names...)
 		return s.Execute(ctx, admin.Change{
 			Plan:         topics,
 			Show:         inventory.Table(topics),
-			Consequences: deletionConsequences(names, kept.backup.Topics),
+			Consequences: deletionConsequences(names, kept.Backup.Topics),
 			Question:     "Delete " + subject + " with all records?",
 			Apply: func(ctx context.Context) error {
-				point := storeLastMoment(ctx, s, kept.backup)
+				point := storeLastMoment(ctx, s, kept.Backup)
 				responses, err := s.Admin.DeleteTopics(ctx, names...)
 				errs := []error{err}
 				for _, r := range responses.Sorted() {
 					errs = append(errs, topicError(r.Topic, r.Err, r.ErrMessage))
 					if r.Err == nil {
-						kept.report(s, r.Topic)
+						kept.Report(s, r.Topic)
 						adviseRestore(s, r.Topic, point)
 					}
 				}

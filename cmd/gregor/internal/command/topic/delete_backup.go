@@ -7,26 +7,19 @@ import (
 	"time"
 
 	"gregor/cmd/gregor/internal/client/admin"
-	"gregor/cmd/gregor/internal/client/question"
+	"gregor/cmd/gregor/internal/client/inventory"
 	"gregor/internal/admin/consequence"
 	"gregor/internal/problem/advice"
 	"gregor/internal/protocol"
 )
-
-// askBackup returns no topics if the cluster has no backup or does not answer. Neither holds up a deletion.
-func askBackup(ctx context.Context, s *admin.Session, planned protocol.PlannedDeletion) (point protocol.RestorePoint) {
-	ctx, cancel := s.BestEffort(ctx)
-	defer cancel()
-	_, _ = question.Ask(ctx, s, protocol.PrepareDeletion, planned, &point)
-	return point
-}
 
 // storeLastMoment brings the backup up to date, so that a restore lacks nothing from before the command.
 func storeLastMoment(ctx context.Context, s *admin.Session, known protocol.RestorePoint) protocol.RestorePoint {
 	if len(known.Topics) == 0 {
 		return known
 	}
-	if point := askBackup(ctx, s, protocol.PlannedDeletion{Topics: known.Topics, Store: true}); len(point.Topics) > 0 {
+	planned := protocol.PlannedDeletion{Topics: known.Topics, Store: true}
+	if point := inventory.AskBackup(ctx, s, planned); len(point.Topics) > 0 {
 		return point
 	}
 	known.Stale = true

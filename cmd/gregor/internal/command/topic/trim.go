@@ -8,6 +8,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"gregor/cmd/gregor/internal/client/admin"
+	"gregor/cmd/gregor/internal/client/inventory"
 	"gregor/cmd/gregor/internal/client/question"
 	"gregor/cmd/gregor/internal/term/terminal"
 	"gregor/cmd/gregor/internal/term/usage"
@@ -66,7 +67,7 @@ func (o *trimming) run(ctx context.Context, args []string) error {
 		if err := plan.Apply(ctx, o.Transport()); err != nil || len(plan.Cuts) == 0 {
 			return err
 		}
-		findCopies(ctx, o.Session, args[0]).report(o.Session, args[0])
+		inventory.FindCopies(ctx, o.Session, args[0]).Report(o.Session, args[0])
 		return nil
 	}
 	change.Recheck = func(ctx context.Context) error {
