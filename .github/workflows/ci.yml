@@ -23,12 +23,12 @@ jobs:
     strategy:
       fail-fast: false
       matrix:
-        # The long tests, the fuzzers and the newest Go run at night, or when the workflow is started by hand.
+        # The parts of the stage nightly run at night, or when the workflow is started by hand.
         stage: >-
           ${{ fromJSON((github.event_name == 'schedule' || github.event_name == 'workflow_dispatch')
-          && '["nightly"]' || '["lint", "unit", "race", "compat"]') }}
+          && '["long", "disk", "race-real", "fuzz", "seeds", "newest-go"]' || '["lint", "unit", "race", "compat"]') }}
     runs-on: ubuntu-24.04
-    timeout-minutes: ${{ matrix.stage == 'nightly' && 240 || 40 }}
+    timeout-minutes: ${{ (github.event_name == 'schedule' || github.event_name == 'workflow_dispatch') && 360 || 40 }}
     steps:
       - uses: actions/checkout@v4
         with:
@@ -39,12 +39,12 @@ jobs:
           go-version-file: go.mod
           cache: false # it would not hold what root builds
       - uses: actions/setup-java@v4
-        if: matrix.stage == 'compat' || matrix.stage == 'nightly'
+        if: matrix.stage == 'compat' || matrix.stage == 'long'
         with:
           distribution: temurin
           java-version: 17
       - uses: mamba-org/setup-micromamba@v2
-        if: matrix.stage == 'compat' || matrix.stage == 'nightly'
+        if: matrix.stage == 'compat' || matrix.stage == 'long'
         with:
           init-shell: none
       # The tests install packages and mount file systems, which needs root.
