@@ -218,6 +218,10 @@ func TestEnds(t *testing.T) {
 		{"below the start", EndNeverFalls, func(s *script) { s.start(5); s.end(4) }},
 		{"stable goes back to the start", legal, func(s *script) { fallAfterRetention(s, 3) }},
 		{"stable goes back to above the start", EndNeverFalls, func(s *script) { fallAfterRetention(s, 4) }},
+		{"stable was the start in a fetch", legal, func(s *script) { fallAfterFetch(s, 12, 5) }},
+		{"stable may have been the start in a fetch that has none", legal, func(s *script) { fallAfterFetch(s, 4, 5) }},
+		{"stable was above the start in a fetch", EndNeverFalls, func(s *script) { fallAfterFetch(s, 12, 4) }},
+		{"stable was above the offset of a fetch", EndNeverFalls, func(s *script) { fallAfterFetch(s, 4, 4) }},
 		{"stable below the end", legal, func(s *script) { s.end(5); s.stableEnd(4) }},
 		{"overtaken on the way", legal, func(s *script) {
 			answer := s.askOffset(latest, 0)
@@ -240,6 +244,21 @@ func fallAfterRetention(s *script, stable int64) {
 	s.stableEnd(5)
 	s.stableEnd(stable)
 	s.start(3)
+}
+
+// fallAfterFetch reads from the log start, with a stable end of 5. The next leader still has an open transaction at 2.
+func fallAfterFetch(s *script, version int16, start int64) {
+	s.write(entry{offset: 2, producer: 7})
+	r := read{from: start, start: start, stable: 5, end: 5}
+	if start < r.stable {
+		r.batches = at(start)
+	}
+	req, resp := s.fetchRequest(r, 0), s.fetchResponse(r, 0)
+	req.Version = version
+	req.Topics[0].Topic, resp.Topics[0].Topic = s.topic, s.topic
+	s.send(req)(resp)
+	s.elect(1, 1)
+	s.stableEnd(2)
 }
 
 func recreate(s *script) {

@@ -192,8 +192,12 @@ func (c *Checker) checkRecords(f *fetched) {
 		c.breach(EndHasWrites, f.tell("the end is %d, but writes up to %d were acknowledged", got.HighWatermark, written))
 	}
 	p.ends[0].raise(c.now, got.HighWatermark)
+	highestStart := got.LogStartOffset
+	if highestStart == none { // as before version 5
+		highestStart = f.asked.FetchOffset
+	}
 	// Retention may have pushed the stable end to a log start that other replicas do not have yet.
-	if f.fromLeader() && got.LastStableOffset > got.LogStartOffset {
+	if f.fromLeader() && got.LastStableOffset > highestStart {
 		p.ends[readCommitted].raise(c.now, got.LastStableOffset)
 	}
 	if epoch := f.asked.CurrentLeaderEpoch; p.isLeader(f.conn.node, epoch) && got.LogStartOffset >= 0 {
