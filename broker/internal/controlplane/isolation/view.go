@@ -77,7 +77,7 @@ func (v view) roundsToTurnAway(cause Cause) int {
 	switch {
 	case cause != Outnumbered:
 		return roundsToDecide
-	case v.controller == v.self && v.voters != nil:
+	case v.controller == v.self:
 		return roundsIfController
 	}
 	return roundsIfOutnumbered

@@ -83,20 +83,18 @@ func TestRules(t *testing.T) {
 	}
 }
 
-// The quorum needs about four seconds to replace a controller that was also its leader. A client that is sent away
-// before that is told of the old leaders.
-func TestControllerOfQuorumKeepsItsClientsLonger(t *testing.T) {
+// The others need four to six seconds to replace a controller and to elect leaders. A client that is sent away before
+// that is told of the old leaders.
+func TestControllerKeepsItsClientsLonger(t *testing.T) {
 	all := scene{3, "12 13 23", nil}
-	waitsLonger := func(v view) bool { return v.roundsToTurnAway(Outnumbered) > roundsIfOutnumbered }
-	onQuorum := func(v view) bool {
-		v.voters = all.ids()
-		return waitsLonger(v)
-	}
-	if got := all.who(onQuorum); !slices.Equal(got, []int32{1}) {
-		t.Errorf("on the quorum, brokers %v wait longer; want only the controller", got)
-	}
-	if got := all.who(waitsLonger); len(got) > 0 {
-		t.Errorf("on ZooKeeper, brokers %v wait longer", got)
+	for store, voters := range map[string][]int32{"the quorum": all.ids(), "ZooKeeper": nil} {
+		got := all.who(func(v view) bool {
+			v.voters = voters
+			return v.roundsToTurnAway(Outnumbered) > roundsIfOutnumbered
+		})
+		if !slices.Equal(got, []int32{1}) {
+			t.Errorf("on %s, brokers %v wait longer; want only the controller", store, got)
+		}
 	}
 }
 
