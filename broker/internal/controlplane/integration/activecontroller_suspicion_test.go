@@ -5,9 +5,12 @@ import (
 	"io"
 	"net"
 	"sync"
+	"sync/atomic"
 	"testing"
 
 	"gregor/broker"
+	"gregor/broker/internal/controlplane/isolation"
+	"gregor/broker/internal/replication/replica"
 	"gregor/broker/internal/testkit/brokertest"
 	"gregor/broker/internal/testkit/kafkatest"
 	"gregor/broker/meta"
@@ -58,14 +61,19 @@ func (p *proxy) forward(t testing.TB, to string) {
 }
 
 // startWithSuspect starts three brokers, of which 2 leads topic a, is reached through the proxy, and keeps its session.
-func startWithSuspect(t testing.TB) (testCluster, *proxy) {
+// Each prepare gets that broker before it starts.
+func startWithSuspect(t testing.TB, prepare ...func(*brokertest.Broker)) (testCluster, *proxy) {
 	settings := []string{"gregor.broker.heartbeat.timeout.ms", "500", "controlled.shutdown.enable", "false"}
 	c := testCluster{brokertest.NewCluster(t, 3, settings...).OnZooKeeper()}
 	c.Start(0)
 	c.Start(1)
 	p := &proxy{Listener: kafkatest.Listen(t)}
 	settings = append(settings, "broker.id", "2", "advertised.listeners", fmt.Sprint("PLAINTEXT://", p.Addr()))
-	c.Brokers[2] = brokertest.NewMember(t, lingering{c.ZooKeeper.Session()}, broker.Config{}, c.Dirs[2], settings...).MustStart()
+	c.Brokers[2] = brokertest.NewMember(t, lingering{c.ZooKeeper.Session()}, broker.Config{}, c.Dirs[2], settings...)
+	for _, f := range prepare {
+		f(c.Brokers[2])
+	}
+	c.Brokers[2].MustStart()
 	go p.forward(t, c.Brokers[2].Addr())
 	waittest.For(t, func() bool { return c.Brokers[0].Cluster().Snapshot().IsLive(2) })
 	c.CreateTopic("a", []int32{2, 1, 0})
@@ -98,5 +106,29 @@ func TestWronglySuspectedLeaderFollows(t *testing.T) {
 		}()
 		c.WaitForISR("a", 0, 0, 1, 2)
 		waittest.For(t, func() bool { return c.Brokers[2].Partition("a", 0).Log.HighWatermark() >= 2 })
+	})
+}
+
+// A client whose connection is closed asks for metadata at once, and may ask the same broker.
+func TestReplacedLeaderResignsBeforeItSendsClientsAway(t *testing.T) {
+	brokertest.Run(t, func(t testing.TB) {
+		var sentAway atomic.Bool
+		c, p := startWithSuspect(t, func(b *brokertest.Broker) {
+			brokertest.Replace(b, func(config isolation.Config) isolation.Config {
+				turnAway := config.TurnAway
+				config.TurnAway = func(reason string, holds bool, keeps func(*replica.Partition) bool, unsure bool) {
+					if holds && keeps(b.Partition("a", 0)) {
+						t.Error("the broker sends its clients away, and still names itself as their leader")
+					}
+					turnAway(reason, holds, keeps, unsure)
+					sentAway.Store(true)
+				}
+				return config
+			})
+		})
+		c.WaitForISR("a", 0, 0, 1, 2)
+		p.gate.Lock()
+		defer p.gate.Unlock()
+		waittest.For(t, sentAway.Load)
 	})
 }

@@ -27,7 +27,7 @@ const (
 	// roundsIfOutnumbered gives the others the time to elect leaders. A client that asks them too early is sent back,
 	// and franz-go then waits for five seconds.
 	roundsIfOutnumbered = 5
-	// roundsIfController adds the time in which the quorum elects a leader and then ends the controller's session.
+	// roundsIfController adds the time in which the others replace the controller, which has to precede those elections.
 	roundsIfController = 7
 	// roundsOfSession lets the end of its session replace a controller on the quorum.
 	roundsOfSession = 8
@@ -126,7 +126,7 @@ func (d *Detector) round(ctx context.Context) bool {
 	}
 	cut, connected := d.cut.count(found.cause != Connected), d.connected.count(found.cause == Connected)
 	if connected >= roundsToDecide || cut >= v.roundsToTurnAway(found.cause) {
-		d.publish(found)
+		d.publish(ctx, found)
 	}
 	roundsToDepose := roundsToDecide
 	if v.voters != nil {
@@ -183,10 +183,14 @@ func (d *Detector) reachesTree(ctx context.Context) bool {
 	return d.config.Tree.Sync(ctx) == nil
 }
 
-func (d *Detector) publish(found finding) {
+func (d *Detector) publish(ctx context.Context, found finding) {
 	before := d.current.Swap(&found).cause
 	if found.cause == before {
 		return
+	}
+	if found.cause == Replaced {
+		// A client that is sent away asks for metadata at once, and must not be told that this broker still leads.
+		d.missedDecisions(ctx, true)
 	}
 	d.config.TurnAway("it is cut off from its cluster", found.cause != Connected, d.keeps, found.cause == Outnumbered)
 	recovering := d.config.Heartbeats.Storage(d.config.Replicas.NodeID()).Level == diskwatch.Recovering
