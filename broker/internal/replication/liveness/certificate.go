@@ -50,7 +50,7 @@ func (m *Monitor) suspectExpired(w *watch) {
 		return
 	}
 	w.patience.Store(-1)
-	m.setState(w, Silent)
+	m.setState(Silent, w)
 	m.mu.Lock()
 	subscribers := m.subscribers
 	m.mu.Unlock()

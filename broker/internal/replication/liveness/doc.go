@@ -17,7 +17,8 @@
 // most brokers have a valid one.
 //
 // Silence is counted in ticks that the monitor has seen itself, not read from a clock. A monitor whose own process was
-// paused or starved therefore does not blame the others for the time that it has missed.
+// paused or starved therefore does not blame the others for the time that it has missed. If most brokers fall silent
+// together, the first waits up to half a timeout, so that all are reported together.
 //
 // Monitor.mu orders changes of state and guards the subscribers. It is a leaf, and State does not take it.
 // standstill.mu is a leaf too.

@@ -249,17 +249,6 @@ func (m *Monitor) watchesUnregistered(s *cluster.Snapshot) bool {
 	return false
 }
 
-// countSilence adds a tick, which in fact took elapsed, to the silence of every broker.
-func (m *Monitor) countSilence(tick, elapsed time.Duration) {
-	for _, w := range *m.watched.Load() {
-		if elapsed > m.conf.Timeout/2 {
-			w.allow(m.conf.Timeout) // this process stood still, and may not have sent its heartbeats
-		} else if w.patience.Add(-int64(tick)) < 0 {
-			m.setState(w, Silent)
-		}
-	}
-}
-
 // follow watches the other brokers of s, or none if s is nil. A broker that has lost its registration is watched on
 // while it reports a fault of its disks or loses large packets, so that health can name the cause.
 func (m *Monitor) follow(ctx context.Context, s *cluster.Snapshot) {
@@ -336,12 +325,31 @@ func (m *Monitor) forget(w *watch) {
 	}
 }
 
-func (m *Monitor) setState(w *watch, next State) {
+// setState tells the subscribers only when all of the watches have the next state.
+func (m *Monitor) setState(next State, watches ...*watch) {
+	changed := map[*watch]State{}
 	m.mu.Lock()
-	subscribers, current := m.subscribers, w.state()
+	subscribers := m.subscribers
+	for _, w := range watches {
+		before := w.state()
+		m.setStateLocked(next, w)
+		if w.state() != before {
+			changed[w] = w.state()
+		}
+	}
+	m.mu.Unlock()
+	if len(changed) == 0 {
+		return
+	}
+	notify(subscribers) // first, because the log may be on a slow disk
+	for w, state := range changed {
+		m.logState(w, state)
+	}
+}
+
+func (m *Monitor) setStateLocked(next State, w *watch) {
 	// A response may have arrived since the tick was counted.
 	if w.forgotten || next == Silent && w.patience.Load() >= 0 {
-		m.mu.Unlock()
 		return
 	}
 	if next != Healthy {
@@ -350,14 +358,11 @@ func (m *Monitor) setState(w *watch, next State) {
 		next = Silent
 	}
 	w.current.Store(int32(next))
-	m.mu.Unlock()
-	if next == current {
-		return
-	}
-	notify(subscribers) // first, because the log may be on a slow disk
+}
 
+func (m *Monitor) logState(w *watch, state State) {
 	logger := m.conf.Logger.With("broker", w.id, "address", w.address)
-	switch next {
+	switch state {
 	case Healthy:
 		logger.Info("broker responds again")
 	case Silent:

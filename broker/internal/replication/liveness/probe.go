@@ -91,7 +91,7 @@ func (m *Monitor) probe(ctx context.Context, w *watch) {
 		case errors.Is(err, sockerr.Refused):
 			if w.responded.Load() || w.state() == Silent {
 				w.allow(m.conf.Timeout) // once the refusals stop, it may be running behind a cut
-				m.setState(w, Down)
+				m.setState(Down, w)
 			}
 		case errors.Is(err, io.EOF), errors.Is(err, sockerr.Reset), errors.Is(err, sockerr.Aborted):
 			w.allow(m.conf.Timeout) // a broker that accepts and closes is running, and at a connection limit
@@ -148,7 +148,7 @@ func (m *Monitor) heardFrom(w *watch, pause time.Duration) {
 	w.responded.Store(true)
 	w.expired.Store(false)
 	w.patience.Store(int64(m.conf.Timeout + pause))
-	m.setState(w, Healthy)
+	m.setState(Healthy, w)
 }
 
 // idle waits for d. It does so in a read, to learn at once when the connection ends.
