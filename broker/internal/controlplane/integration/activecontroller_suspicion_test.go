@@ -109,8 +109,8 @@ func TestWronglySuspectedLeaderFollows(t *testing.T) {
 	})
 }
 
-// A client whose connection is closed asks for metadata at once, and may ask the same broker.
-func TestReplacedLeaderResignsBeforeItSendsClientsAway(t *testing.T) {
+// A client that is refused, or whose connection is closed, asks for metadata at once, and may ask the same broker.
+func TestReplacedLeaderNeverSendsClientsBackToItself(t *testing.T) {
 	brokertest.Run(t, func(t testing.TB) {
 		var sentAway atomic.Bool
 		c, p := startWithSuspect(t, func(b *brokertest.Broker) {
@@ -119,6 +119,9 @@ func TestReplacedLeaderResignsBeforeItSendsClientsAway(t *testing.T) {
 				config.TurnAway = func(reason string, holds bool, keeps func(*replica.Partition) bool, unsure bool) {
 					if holds && keeps(b.Partition("a", 0)) {
 						t.Error("the broker sends its clients away, and still names itself as their leader")
+					}
+					if holds && !sentAway.Load() && !b.Partition("a", 0).Leadership().IsLeader {
+						t.Error("the broker has refused its clients before it could send them elsewhere")
 					}
 					turnAway(reason, holds, keeps, unsure)
 					sentAway.Store(true)
@@ -130,5 +133,6 @@ func TestReplacedLeaderResignsBeforeItSendsClientsAway(t *testing.T) {
 		p.gate.Lock()
 		defer p.gate.Unlock()
 		waittest.For(t, sentAway.Load)
+		waittest.For(t, func() bool { return !c.Brokers[2].Partition("a", 0).Leadership().IsLeader })
 	})
 }

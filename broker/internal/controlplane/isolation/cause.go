@@ -1,6 +1,10 @@
 package isolation
 
-import "fmt"
+import (
+	"fmt"
+
+	"gregor/broker/internal/replication/replica"
+)
 
 // Cause is the evidence that a broker is cut off.
 type Cause int32
@@ -22,7 +26,11 @@ const (
 type finding struct {
 	cause  Cause
 	silent []int32
+	lost   lostLeaderships
 }
+
+// lostLeaderships has the epoch of the next leader for each partition in which this broker has been replaced.
+type lostLeaderships map[*replica.Partition]int32
 
 func (f finding) String() string {
 	switch f.cause {

@@ -115,7 +115,8 @@ func (d *Detector) Problems() []problem.Problem {
 // round reports whether another is needed before the heartbeats change again.
 func (d *Detector) round(ctx context.Context) bool {
 	v := d.view()
-	found := finding{d.examine(ctx, v), v.silent()}
+	found := finding{silent: v.silent()}
+	found.cause, found.lost = d.examine(ctx, v)
 	if last := d.current.Load(); found.cause != Connected || last.cause == Connected {
 		d.behind = 0
 	} else if d.behind.count(true) < roundsToCatchUp && d.mayHaveDeletedTopics(ctx, v) {
@@ -126,7 +127,13 @@ func (d *Detector) round(ctx context.Context) bool {
 	}
 	cut, connected := d.cut.count(found.cause != Connected), d.connected.count(found.cause == Connected)
 	if connected >= roundsToDecide || cut >= v.roundsToTurnAway(found.cause) {
-		d.publish(ctx, found)
+		d.publish(found)
+	}
+	if d.current.Load().cause == Replaced {
+		// This follows publish, because a client that is refused asks for metadata at once, and may ask this broker.
+		for p, epoch := range found.lost {
+			d.config.Replicas.StopLeading(p, epoch)
+		}
 	}
 	roundsToDepose := roundsToDecide
 	if v.voters != nil {
@@ -159,22 +166,24 @@ func (d *Detector) view() view {
 	return v
 }
 
-func (d *Detector) examine(ctx context.Context, v view) Cause {
+func (d *Detector) examine(ctx context.Context, v view) (Cause, lostLeaderships) {
 	if d.unsuspected++; v.peer(v.controller).silent {
 		d.unsuspected = 0
 	}
 	wasReplaced := d.current.Load().cause == Replaced
 	switch {
 	case d.config.Heartbeats.Storage(v.self).Faulty() && !v.outnumbered():
-		return Connected // the disk is why its session has ended
+		return Connected, nil // the disk is why its session has ended
 	case v.unregistered():
-		return Unregistered
+		return Unregistered, nil
 	case v.outnumbered() && !d.reachesTree(ctx):
-		return Outnumbered
-	case (d.unsuspected == 0 || wasReplaced && d.unsuspected < roundsToCatchUp) && d.missedDecisions(ctx, wasReplaced):
-		return Replaced
+		return Outnumbered, nil
+	case d.unsuspected == 0 || wasReplaced && d.unsuspected < roundsToCatchUp:
+		if missed, lost := d.missedDecisions(ctx, wasReplaced || d.cut > 0); missed {
+			return Replaced, lost
+		}
 	}
-	return Connected
+	return Connected, nil
 }
 
 func (d *Detector) reachesTree(ctx context.Context) bool {
@@ -183,14 +192,10 @@ func (d *Detector) reachesTree(ctx context.Context) bool {
 	return d.config.Tree.Sync(ctx) == nil
 }
 
-func (d *Detector) publish(ctx context.Context, found finding) {
+func (d *Detector) publish(found finding) {
 	before := d.current.Swap(&found).cause
 	if found.cause == before {
 		return
-	}
-	if found.cause == Replaced {
-		// A client that is sent away asks for metadata at once, and must not be told that this broker still leads.
-		d.missedDecisions(ctx, true)
 	}
 	d.config.TurnAway("it is cut off from its cluster", found.cause != Connected, d.keeps, found.cause == Outnumbered)
 	recovering := d.config.Heartbeats.Storage(d.config.Replicas.NodeID()).Level == diskwatch.Recovering

@@ -19,8 +19,8 @@ const sampleSize = 64
 func (d *Detector) keeps(p *replica.Partition) bool {
 	l, found := p.Leadership(), d.current.Load()
 	cause := found.cause
-	if !l.IsLeader || cause == Replaced { // missedDecisions gives up those that others lead
-		return l.IsLeader
+	if !l.IsLeader || cause == Replaced {
+		return l.IsLeader && l.Epoch >= found.lost[p]
 	}
 	// The followers of an unregistered broker may respond and have taken over all the same. So may those that
 	// were silent a moment ago.
@@ -32,14 +32,14 @@ func (d *Detector) keeps(p *replica.Partition) bool {
 }
 
 // missedDecisions reports whether the tree has a later leader epoch for a local replica. It reads a sample, and with
-// resign also each partition that this broker leads, which it then gives up if it has been replaced.
-func (d *Detector) missedDecisions(ctx context.Context, resign bool) bool {
+// allLeaders also each partition that this broker leads.
+func (d *Detector) missedDecisions(ctx context.Context, allLeaders bool) (missed bool, lost lostLeaderships) {
 	var local, read []*replica.Partition
 	for _, t := range d.config.Replicas.Catalog().All() {
 		for _, p := range t.Partitions() {
 			if l := p.Leadership(); !l.Replicated() || l.Deleting || !p.IsLocal() {
 				continue
-			} else if resign && l.IsLeader || p.ID() == d.missed {
+			} else if allLeaders && l.IsLeader || p.ID() == d.missed {
 				read = append(read, p)
 			} else {
 				local = append(local, p)
@@ -49,24 +49,26 @@ func (d *Detector) missedDecisions(ctx context.Context, resign bool) bool {
 	for i := range min(sampleSize, len(local)) {
 		read = append(read, local[(d.next+i)%len(local)])
 	}
-	var missed atomic.Pointer[replica.Partition]
+	d.next += sampleSize
+	later := make([]*meta.PartitionState, len(read))
 	_ = controller.InParallel(len(read), func(i int) error { // what cannot be read is no evidence
-		p := read[i]
-		stored, err := d.storedState(ctx, p)
-		if err != nil || stored.LeaderEpoch <= p.Leadership().Epoch {
-			return err
+		state, err := d.storedState(ctx, read[i])
+		if err == nil && state.LeaderEpoch > read[i].Leadership().Epoch {
+			later[i] = &state
 		}
-		missed.Store(p)
-		if resign && stored.Leader != d.config.Replicas.NodeID() {
-			d.config.Replicas.StopLeading(p, stored.LeaderEpoch)
-		}
-		return nil
+		return err
 	})
-	if d.next += sampleSize; missed.Load() == nil {
-		return false
+	lost = lostLeaderships{}
+	for i, p := range read {
+		if later[i] == nil {
+			continue
+		}
+		missed, d.missed = true, p.ID()
+		if later[i].Leader != d.config.Replicas.NodeID() {
+			lost[p] = later[i].LeaderEpoch
+		}
 	}
-	d.missed = missed.Load().ID()
-	return true
+	return missed, lost
 }
 
 // mayHaveDeletedTopics reports whether the catalog may have topics that were deleted during the cut. Without another
