@@ -171,10 +171,12 @@ apidiff-record:
 		go -C .$${module#gregor} run $(APIDIFF) -m -w "$(CURDIR)/testdata/api/$(notdir $(BASELINE))/$${module##*/}.apidiff" $$module; \
 	done
 
+# The targets are read from the sources, because go test -list would compile and link the tests of every package.
 fuzz: ## Run every fuzz target for FUZZTIME
 	@set -e; for package in $$(go list ./...); do \
-		for target in $$(go test -tags invariants -list '^Fuzz' $$package | grep '^Fuzz' || true); do \
-			echo "$$package $$target"; go test -tags invariants -run '^$$' -fuzz "^$$target\$$" -fuzztime $(FUZZTIME) -fuzzminimizetime 1s $$package; \
+		for target in $$(grep -hso '^func Fuzz[[:alnum:]_]*' .$${package#gregor}/*_test.go | cut -c6-); do \
+			echo "$$package $$target"; \
+			go test -vet=off -tags invariants -run '^$$' -fuzz "^$$target\$$" -fuzztime $(FUZZTIME) -fuzzminimizetime 1s $$package; \
 		done; \
 	done
 
