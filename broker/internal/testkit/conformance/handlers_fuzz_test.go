@@ -4,7 +4,9 @@ import (
 	"bytes"
 	"cmp"
 	"context"
+	"math"
 	"net"
+	"strings"
 	"testing"
 
 	"github.com/twmb/franz-go/pkg/kmsg"
@@ -115,7 +117,8 @@ func groupRequests(topic scriptTopic) []kmsg.Request {
 	}
 }
 
-// FuzzOrders gives a broker of a cluster what a controller may say. Whatever it was told before, it answers.
+// FuzzOrders gives a broker of a cluster what a controller may say. Whatever it was told before, it answers
+// each request that is meant for it.
 func FuzzOrders(f *testing.F) {
 	for version := range int16(9) {
 		for _, r := range []kmsg.Request{kafkatest.LeaderAndISRRequest(version, "a", [16]byte{1}, kafkatest.SoleReplica(0, 0, 3)), kafkatest.UpdateMetadataRequest(version, "a", [16]byte{1}, kafkatest.PartitionState(0, brokertest.Neighbour, 4)),
@@ -126,6 +129,8 @@ func FuzzOrders(f *testing.F) {
 			}
 		}
 	}
+	forLaterEpoch := &kmsg.UpdateMetadataRequest{Version: 5, BrokerEpoch: math.MaxInt64}
+	f.Add(forLaterEpoch.Key(), forLaterEpoch.Version, forLaterEpoch.AppendTo(nil))
 	b := fuzzBroker(f, true)
 	f.Fuzz(func(t *testing.T, key, version int16, body []byte) {
 		if key >= 4 && key <= 7 {
@@ -152,8 +157,11 @@ func handleFuzzed(t *testing.T, b *fuzzedBroker, key, version int16, body []byte
 		reply.Pending.Cancel()
 		return
 	}
+	if strings.Contains(reply.Close, "it is for broker epoch") {
+		return // a controller would take any response as final
+	}
 	if reply.Body == nil {
-		t.Fatalf("key %d v%d: no answer", key, version)
+		t.Fatalf("key %d v%d: no answer: %s", key, version, reply.Close)
 	}
 	var p wire.Payload
 	reply.Body.Encode(&p, version)
