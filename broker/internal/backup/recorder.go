@@ -125,7 +125,8 @@ func (r *recorder) record(ctx context.Context, final bool) (again bool, err erro
 
 // worthStoring decides on a moment in which partitions are behind. It makes a restore ask, so it must add something.
 func (r *recorder) worthStoring(c *cut, final bool) bool {
-	if time.Now().Before(r.patientUntil) {
+	// After this node's last flush, a partition is behind because the nodes that stop are handing it over.
+	if time.Now().Before(r.patientUntil) || r.phase.Load() == flushed {
 		return final && r.advanced
 	}
 	return r.advanced || r.damage.exists() || !strings.HasSuffix(r.last.Tree, partSuffix(c.tree.encode()))
