@@ -172,13 +172,19 @@ apidiff-record:
 	done
 
 # The targets are read from the sources, because go test -list would compile and link the tests of every package.
+# Go sometimes reports the end of -fuzztime itself as a failure, without an input. Such a target runs again.
+FUZZ = go test -vet=off -tags invariants -run '^$$' -fuzz "^$$target\$$" -fuzztime $(FUZZTIME) -fuzzminimizetime 1s $$package
 fuzz: ## Run every fuzz target for FUZZTIME
-	@set -e; for package in $$(go list ./...); do \
+	@status=0; for package in $$(go list ./...); do \
 		for target in $$(grep -hso '^func Fuzz[[:alnum:]_]*' .$${package#gregor}/*_test.go | cut -c6-); do \
 			echo "$$package $$target"; \
-			go test -vet=off -tags invariants -run '^$$' -fuzz "^$$target\$$" -fuzztime $(FUZZTIME) -fuzzminimizetime 1s $$package; \
+			output=$$($(FUZZ) 2>&1); result=$$?; \
+			if [ $$result != 0 ] && echo "$$output" | grep -qx ' *context deadline exceeded'; then \
+				output=$$($(FUZZ) 2>&1); result=$$?; \
+			fi; \
+			echo "$$output"; [ $$result = 0 ] || status=1; \
 		done; \
-	done
+	done; exit $$status
 
 clean: ## Remove what was built
 	rm -rf bin dist
