@@ -17,7 +17,9 @@ func (l *Log) Close() error {
 		return nil
 	}
 	defer l.releaseFiles()
-	if err := l.flushPaused(); err != nil {
+	raised, err := l.flushWithoutWaking()
+	l.durableRaised(raised)
+	if err != nil {
 		return err
 	}
 	l.mu.Lock()

@@ -14,9 +14,6 @@ import (
 
 // Flush syncs everything written before the call. It returns ErrOffline if this sync or an earlier one failed.
 func (l *Log) Flush() error {
-	if l.closed.Load() {
-		return ErrClosed
-	}
 	l.pauseSyncs()
 	defer l.resumeSyncs()
 	return l.flushPaused()
@@ -309,12 +306,17 @@ func (l *Log) pauseSyncs() {
 
 // flushPaused syncs on the caller's goroutine, which has paused other syncs.
 func (l *Log) flushPaused() error {
+	// A log closes its files while syncs are paused, so only a check during the pause is reliable.
+	if l.closed.Load() {
+		return ErrClosed
+	}
 	raised, err := l.flushWithoutWaking()
 	l.durableRaised(raised)
 	return err
 }
 
-// flushWithoutWaking is flushPaused for a caller that may hold Log.mu. It reports whether the high watermark rose.
+// flushWithoutWaking is flushPaused for a caller that knows that the files are open, and may hold Log.mu. It reports
+// whether the high watermark rose.
 func (l *Log) flushWithoutWaking() (raised bool, err error) {
 	l.flush.Lock()
 	t, ok := l.syncTarget()

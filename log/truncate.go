@@ -103,9 +103,6 @@ func (l *Log) changeFiles(allowed, f func() error) error {
 	l.pauseSyncs()
 	defer l.waiters.wakeAll()
 	defer l.resumeSyncs()
-	if l.closed.Load() {
-		return ErrClosed
-	}
 	if err := l.leaveCommitLog(); err != nil {
 		return err
 	}

@@ -4,6 +4,7 @@ import (
 	"errors"
 	"math/rand/v2"
 	"testing"
+	"testing/synctest"
 
 	"gregor/log"
 	"gregor/log/batch"
@@ -77,5 +78,43 @@ func TestSwapThatIsCutBetweenBatchesLosesNothingSilently(t *testing.T) {
 	}
 	if len(results) != 2 {
 		t.Errorf("the crashes cover only %v", results)
+	}
+}
+
+// A deletion abandons the log, which closes its files without a sync, before its records leave the commit log.
+func TestLogIsAbandonedAtEachStepOfACompaction(t *testing.T) {
+	for step, abandoned := 0, true; abandoned; step++ {
+		abandoned = false
+		synctest.Test(t, func(t *testing.T) {
+			opts := onDisk(crashfs.New())
+			opts.Config = func(string) log.Config { return log.Config{Compacted: true, SegmentBytes: 2500} }
+			d := mustOpen(t, opts)
+			defer d.Abandon()
+			mustCreate(t, d, spec("a", 0))
+			startCommitLog(t, d)
+			p := d.Partitions()[0]
+			l := p.Log()
+			for range 4 { // the last segment keeps room for one more
+				appendDeferred(t, p, 1000)
+			}
+			must(t, l.Flush())
+			calls := 0
+			appendAndAbandon := func(int) error {
+				calls++
+				if calls == step+1 {
+					appendOne(t, l)
+					synctest.Wait()
+					l.Abandon()
+					abandoned = true
+				}
+				return nil
+			}
+			_, err := l.Clean(t.Context(), log.CleanOptions{
+				Bound: l.RecoveryPoint(), Index: compact.Limits{Bytes: 4096}, BufferBytes: 4096, Pace: appendAndAbandon,
+			})
+			if abandoned && !errors.Is(err, log.ErrClosed) || !abandoned && (err != nil || step == 0) {
+				t.Errorf("abandoned at step %d of %d, the compaction returns %v", step, calls, err)
+			}
+		})
 	}
 }
