@@ -84,7 +84,7 @@ func listStableEnd(b *brokertest.Replicated) kmsg.ListOffsetsResponseTopicPartit
 // Retention may delete the beginning of an open transaction, which pushes the stable end up to the log start. A
 // follower that is elected before it hears of that start has a lower stable end.
 func TestStableEndWaitsUntilFollowersHaveTheLogStart(t *testing.T) {
-	b := brokertest.StartReplicated(t, broker.Config{})
+	b := brokertest.StartReplicated(t, broker.Config{}, "min.insync.replicas", "2")
 	b.Write("a")
 	b.Commit(1)
 	want := func(what string, offset int64, code *kerr.Error) {
@@ -143,6 +143,28 @@ func TestStableEndWaitsUntilFollowersHaveTheLogStart(t *testing.T) {
 	b.Elect(0, 2, 0, 1)
 	report(1, 4)
 	want("the other follower has left the ISR", 4, nil)
+
+	b.Elect(0, 3, 0)
+	want("a follower outside the ISR is eligible", -1, kerr.OffsetNotAvailable)
+	b.Elect(0, 4, 0, 1)
+	report(1, 4)
+	want("the ISR has its minimum again", 4, nil)
+}
+
+func TestStableEndWithoutATransactionDoesNotWaitForEligibleReplicas(t *testing.T) {
+	b := brokertest.StartReplicated(t, broker.Config{}, "min.insync.replicas", "2")
+	b.Write("a")
+	b.Commit(1)
+	b.Elect(0, 2, 0)
+	b.Write("b")
+	if err := b.Partition().Log.MoveStart(1); err != nil {
+		t.Fatal(err)
+	}
+	got := listStableEnd(b)
+	kafkatest.WantCode(t, "the stable end", got.ErrorCode, nil)
+	if got.Offset != 1 {
+		t.Errorf("the stable end is %d, want 1", got.Offset)
+	}
 }
 
 // awaitCall waits until some goroutine is in a function.

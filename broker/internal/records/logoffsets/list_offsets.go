@@ -245,7 +245,10 @@ func stableEndMayFall(p *replica.Partition, stable int64) bool {
 	if stable == 0 || stable > p.Log.StartOffset() {
 		return false
 	}
-	lacksStart := func(f isr.Follower) bool { return f.InSync && f.LogStart < stable }
+	// While the ISR is below its minimum, the replicas outside it are eligible too. They may stay away for long, so they
+	// count only if a transaction is known to have lost its beginning.
+	allCount := p.UnderMinISR() && p.Log.UndecidedBelow(stable)
+	lacksStart := func(f isr.Follower) bool { return (f.InSync || allCount) && f.LogStart < stable }
 	if !slices.ContainsFunc(p.Followers(), lacksStart) {
 		return false
 	}
