@@ -81,6 +81,8 @@ func (b *instance) serveFetch(s *services) {
 		Gate:         s.server.turnAway,
 		PausedSince:  func(t time.Time) time.Duration { return s.replication.heartbeats.PausedSince(t) },
 		Refetched:    s.storage.scrubber.Refetched,
+
+		MayBeReplaced: func() bool { return s.replication.heartbeats.MayBeReplaced() },
 	})
 	b.life.budgets = append(b.life.budgets, handler)
 	b.router.Add(handler.Routes()...)
@@ -92,6 +94,7 @@ func (b *instance) serveLogOffsets(s *services) {
 	handler := logoffsets.New(catalog, b.store.Dirs, b.maintenance.CheckRetentionOf, b.logger)
 	handler.Workspace, handler.Settings = b.newWorkspace(), b.settings.Current
 	handler.BeforeDelete = s.records.unfinished.Watch
+	handler.MayBeReplaced = func() bool { return s.replication.heartbeats.MayBeReplaced() }
 	b.router.Add(logend.Serve(catalog, transfer.Serve(catalog, handler.Routes()))...)
 }
 

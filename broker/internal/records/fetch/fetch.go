@@ -145,7 +145,7 @@ func (f *fetch) mayBeBehind(p *partitionFetch, err error) bool {
 		return true
 	}
 	paused := f.handler.pausedSince
-	return f.handler.gate.Refuses(p.partition) ||
+	return f.handler.gate.Refuses(p.partition) || f.mayHaveSuccessor(p) ||
 		p.leadership.Replicated() && paused != nil && paused(time.Now().Add(-pauseDoubt)) > 0
 }
 

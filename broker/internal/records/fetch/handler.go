@@ -47,6 +47,8 @@ type Config struct {
 	Gate        *turnaway.Gate // may be nil
 	// PausedSince, which may be nil, returns for how long this process has stood still since a time.
 	PausedSince func(time.Time) time.Duration
+	// MayBeReplaced, which may be nil, reports whether this broker may have lost partitions without knowing it.
+	MayBeReplaced func() bool
 	// Settings returns the settings in effect. Only leader.replication.throttled.rate and remote.fetch.max.wait.ms are
 	// read again after New.
 	Settings func() *config.Server
@@ -64,6 +66,7 @@ type Handler struct {
 	conversions  *conversion.Counter
 	gate         *turnaway.Gate
 	pausedSince  func(time.Time) time.Duration
+	inDoubt      func() bool // Config.MayBeReplaced
 	settings     func() *config.Server
 	sessions     *sessioncache.Cache
 	throttle     *throttle.Throttle // of what is sent to followers
@@ -92,6 +95,7 @@ func New(c Config) *Handler {
 		conversions:  c.Conversions,
 		gate:         c.Gate,
 		pausedSince:  c.PausedSince,
+		inDoubt:      c.MayBeReplaced,
 		settings:     c.Settings,
 		sessions:     sessioncache.New(int(s.FetchSessionSlots)),
 		throttle:     throttle.New(rate, int(s.Replication.QuotaWindows), s.Replication.QuotaWindow),

@@ -50,6 +50,8 @@ func (f *fetch) withholdClosed(p *partitionFetch, closed error) error {
 func (f *fetch) withholdFalseEnd(p *partitionFetch) {
 	high := max(p.highWatermark, p.readable)
 	switch {
+	case f.mayHaveSuccessor(p):
+		f.withhold(p, kerr.NotLeaderForPartition)
 	case high >= p.partition.Log.EndOffset(): // the usual case needs no lock
 		return
 	case high < p.acknowledged: // the wait for their sync has ended without it
@@ -61,4 +63,9 @@ func (f *fetch) withholdFalseEnd(p *partitionFetch) {
 		return
 	}
 	p.lastStable, p.highWatermark = unknownOffset, unknownOffset
+}
+
+// mayHaveSuccessor reports whether another broker may lead p by now, and have records that this one lacks.
+func (f *fetch) mayHaveSuccessor(p *partitionFetch) bool {
+	return p.leadership.Replicated() && f.handler.inDoubt != nil && f.handler.inDoubt()
 }

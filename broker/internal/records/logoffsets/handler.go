@@ -24,6 +24,8 @@ type Handler struct {
 	Settings func() *config.Server
 	// BeforeDelete is called before DeleteRecords moves the log start of a partition. It is required.
 	BeforeDelete func(*replica.Partition)
+	// MayBeReplaced reports whether this broker may have lost partitions without knowing it. It is required.
+	MayBeReplaced func() bool
 }
 
 // New returns a handler for the partitions of catalog. It calls startsMoved, which must not block, when DeleteRecords

@@ -30,7 +30,8 @@ import (
 //   - With one replica, a lookup that depends on the end waits for the sync of acknowledged records.
 //   - With several, a new leader may have a lower high watermark than its predecessor showed. Until it reaches the
 //     start of the leader's epoch, a lookup that depends on the end is OFFSET_NOT_AVAILABLE (KIP-207).
-//     So is a stable end that the next leader might not reach; see stableEndMayFall.
+//     So is a stable end that the next leader might not reach (see stableEndMayFall), and any end while this broker
+//     may have been replaced because its disk hangs.
 //   - If nothing is found, offset, timestamp and epoch are -1 and there is no error.
 //   - A lookup that may need tiered storage runs on another goroutine, and is REQUEST_TIMED_OUT if the store is away.
 
@@ -86,7 +87,10 @@ func (h *Handler) handleListOffsets(ctx context.Context, req api.Request) wire.R
 				out.Partitions = append(out.Partitions, emptyResult(p, kerr.InvalidRequest))
 				continue
 			}
-			lookup := offsetLookup{topic: t, in: p, version: r.Version, limit: limit, debugger: debugger, workspace: h.Workspace}
+			lookup := offsetLookup{
+				topic: t, in: p, version: r.Version, limit: limit, debugger: debugger,
+				workspace: h.Workspace, mayBeReplaced: h.MayBeReplaced,
+			}
 			var one offsetResult
 			at := len(out.Partitions)
 			w, unsynced := lookup.syncWait()
@@ -127,6 +131,8 @@ type offsetLookup struct {
 	version   int16
 	limit     log.ReadLimit
 	debugger  bool
+
+	mayBeReplaced func() bool
 }
 
 // partition returns the local replica to look at.
@@ -225,13 +231,13 @@ func (l offsetLookup) offset(ctx context.Context) offsetResult {
 	return out
 }
 
-// mayBeBehind reports whether an earlier leader may have shown the client a higher end than this one has.
+// mayBeBehind reports whether another leader may have shown the client a higher end than this one has.
 func (l offsetLookup) mayBeBehind(p *replica.Partition) bool {
 	before := p.Leadership()
 	if l.limit == log.ToLogEnd || !before.Replicated() {
 		return false
 	}
-	if p.Log.HighWatermark() < p.EpochStart() {
+	if l.mayBeReplaced() || p.Log.HighWatermark() < p.EpochStart() {
 		return true
 	}
 	// EpochStart waits for a change of the role that is in progress, and is 0 on a follower.

@@ -9,6 +9,7 @@ import (
 	"syscall"
 	"testing"
 
+	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"gregor/broker"
@@ -85,6 +86,41 @@ func TestBrokerWithAHungDiskGivesUpItsPartitionsAndReturns(t *testing.T) {
 		thaw()
 		c.WaitForISR("led", 0, 0, 1, 2)
 		c.WaitForISR("followed", 0, 0, 1, 2)
+	})
+}
+
+// A broker whose disk hangs sends its clients away only when all its partitions have moved. Here one cannot move,
+// because its follower's disk hangs too.
+func TestBrokerWithAHungDiskTellsNoOutdatedEnd(t *testing.T) {
+	brokertest.Run(t, func(t testing.TB) {
+		c := brokertest.NewCluster(t, 3, "gregor.disk.stall.timeout.ms", "600",
+			"gregor.broker.heartbeat.timeout.ms", "6000").OnZooKeeper()
+		disk := faultfs.New(vfs.OS())
+		c.Start(1)
+		c.StartWith(0, broker.Config{FS: disk})
+		c.StartWith(2, broker.Config{FS: disk})
+		c.CreateTopic("moves", []int32{0, 1})
+		c.CreateTopic("stays", []int32{0, 2})
+		c.WaitForISR("moves", 0, 0, 1)
+		c.WaitForISR("stays", 0, 0, 2)
+
+		// Retention holds this lock while it waits for the disk, so the controller's decision is not applied.
+		defer c.Brokers[0].Replicas().Locks().Lock("moves")()
+		frozen := make(chan struct{})
+		defer close(frozen)
+		disk.Add(faultfs.Rule{Match: func(o faultfs.Op) bool { return o.Kind.Changes() }, Block: frozen})
+		records := kafkatest.Batch(t, batch.None, kafkatest.NewRecord("", "stuck", kafkatest.NowMillis()))
+		stuck := kafkatest.ProduceRequest("stays", 0, -1, records)
+		stuck.Version = 7
+		c.Brokers[0].Dial().Send(stuck)
+		awaitAcknowledgement(t, c, "moves")
+
+		client := c.Brokers[0].Dial()
+		request := kafkatest.ListOffsetsRequest("moves", kafkatest.TimeLatest, 0)
+		listed := kafkatest.Do[*kmsg.ListOffsetsResponse](client, 7, request).Topics[0].Partitions[0]
+		kafkatest.WantCode(t, "the listed end", listed.ErrorCode, kerr.OffsetNotAvailable)
+		fetched := client.Fetch("moves", 0, 0, 0)
+		kafkatest.WantCode(t, "a fetch at the old end", fetched.ErrorCode, kerr.NotLeaderForPartition)
 	})
 }
 

@@ -69,6 +69,12 @@ func (m *Monitor) noteReplaced() {
 	m.replaced.Store(&ids)
 }
 
+// MayBeReplaced reports whether this broker may have lost partitions without knowing it, because its disk hangs or has
+// just hung. That begins before its clients are sent away.
+func (m *Monitor) MayBeReplaced() bool {
+	return m != nil && m.conf.Disks.Report().Outdated && m.anotherWorks(m.conf.Cluster.Snapshot().Self)
+}
+
 // turnAwayIfOutdated belongs to the goroutine that counts the ticks.
 func (m *Monitor) turnAwayIfOutdated() {
 	own := m.conf.Disks.Report()

@@ -73,12 +73,13 @@ func (m *Monitor) PausedSince(t time.Time) time.Duration {
 }
 
 // OutOfTouch reports whether one of the brokers may have taken over from this one unnoticed, because this process has
-// just stood still or that broker is silent.
+// just stood still, its disk hangs, or that broker is silent.
 func (m *Monitor) OutOfTouch(ids []int32) bool {
 	if m == nil {
 		return false
 	}
-	return m.standstill.recent() || slices.ContainsFunc(ids, func(id int32) bool { return m.State(id) == Silent })
+	isSilent := func(id int32) bool { return m.State(id) == Silent }
+	return m.standstill.recent() || m.MayBeReplaced() || slices.ContainsFunc(ids, isSilent)
 }
 
 func (s *standstill) overdueLocked() bool {

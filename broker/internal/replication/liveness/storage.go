@@ -23,10 +23,10 @@ func (m *Monitor) Fit(id int32) bool {
 }
 
 // Replaceable reports whether a broker cannot store records, or only slowly, while the disks of another one work.
-func (m *Monitor) Replaceable(id int32) bool {
-	if !m.Storage(id).Impaired() {
-		return false
-	}
+func (m *Monitor) Replaceable(id int32) bool { return m.Storage(id).Impaired() && m.anotherWorks(id) }
+
+// anotherWorks reports whether the disks of a broker other than id work.
+func (m *Monitor) anotherWorks(id int32) bool {
 	s := m.conf.Cluster.Snapshot()
 	if id != s.Self && m.conf.Disks.Report().Level == diskwatch.Working {
 		return true

@@ -62,6 +62,9 @@ func TestIdleBrokerDoesNotReplaceOneWithTheSameFault(t *testing.T) {
 			if f.reportFor(timeout/4, hung.Tell); f.Replaceable(other) || f.Replaceable(1) || f.turnsAway.Load() {
 				f.t.Fatalf("a broker resigns, with the reports %v", f.Troubled())
 			}
+			if f.MayBeReplaced() {
+				f.t.Fatalf("the broker doubts that it leads, with the reports %v", f.Troubled())
+			}
 		}
 		if f.Fit(1) || f.Fit(other) {
 			f.t.Errorf("a broker is fit, with the reports %v", f.Troubled())
@@ -77,9 +80,15 @@ func TestClientsAreTurnedAwayOnceTheLeadersHaveMoved(t *testing.T) {
 		"Kafka": diskwatch.Report{}.Tell,
 	} {
 		runWithFrozenDisk(t, func(f *diskFixture) {
+			if f.reportFor(timeout, diskwatch.Report{}.Tell); f.MayBeReplaced() || f.OutOfTouch([]int32{other}) {
+				f.t.Errorf("%s: the broker doubts that it leads before a write hangs", name)
+			}
 			go f.disks.MkdirAll("/d/t-0")
 			if f.reportFor(6*timeout, diskwatch.Report{}.Tell); f.turnsAway.Load() || !f.Replaceable(1) {
 				f.t.Errorf("%s: clients are turned away too early, or the broker is not replaceable", name)
+			}
+			if !f.MayBeReplaced() || !f.OutOfTouch([]int32{other}) {
+				f.t.Errorf("%s: the broker is sure that it leads while a write hangs", name)
 			}
 			if f.reportFor(timeout, tell); f.turnsAway.Load() != (name == "gregor") {
 				f.t.Errorf("%s: turning away is %v", name, f.turnsAway.Load())
