@@ -12,11 +12,19 @@ func (m *Manager) HoldCleanup(holds func(topic string, conf *config.Topic) bool)
 // CleanupHeld reports whether conf, a result of Config, may come from old metadata and must not delete records.
 func (t *Topic) CleanupHeld(conf *config.Topic) bool { return t.holds != nil && t.holds(t.Name, conf) }
 
-// DelayCompaction keeps the cleaner from choosing this replica for some time. It replaces an earlier delay.
-func (p *Partition) DelayCompaction(d time.Duration) { p.compactAfter.Store(new(time.Now().Add(d))) }
+type compactionDelay struct {
+	end         time.Time
+	leaderEpoch int32
+}
+
+// DelayCompaction keeps the cleaner from choosing this replica for some time. It replaces an earlier delay. The delay
+// ends with the leader epoch, because the work that it protects continues on the next leader.
+func (p *Partition) DelayCompaction(d time.Duration) {
+	p.compactionDelay.Store(&compactionDelay{end: time.Now().Add(d), leaderEpoch: p.LeaderEpoch()})
+}
 
 // CompactionDelayed reports whether a DelayCompaction is in effect.
 func (p *Partition) CompactionDelayed() bool {
-	end := p.compactAfter.Load()
-	return end != nil && time.Now().Before(*end)
+	delay := p.compactionDelay.Load()
+	return delay != nil && delay.leaderEpoch == p.LeaderEpoch() && time.Now().Before(delay.end)
 }

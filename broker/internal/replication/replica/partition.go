@@ -46,8 +46,8 @@ type Partition struct {
 	deliveredBelow atomic.Int64
 	// mirrorEpoch is the leader epoch of the last ConfirmMirror.
 	mirrorEpoch atomic.Pointer[int32]
-	// compactAfter is the end of the last DelayCompaction.
-	compactAfter atomic.Pointer[time.Time]
+	// compactionDelay is that of the last DelayCompaction.
+	compactionDelay atomic.Pointer[compactionDelay]
 }
 
 // ID is the partition's name.
