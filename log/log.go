@@ -155,9 +155,6 @@ func (l *Log) HighWatermark() int64 { return l.high.offset.Load() }
 // start offset keeps it at the log start.
 func (l *Log) LastStable() int64 { return min(l.HighWatermark(), l.firstUnstable()) }
 
-// UndecidedBelow reports whether a transaction whose outcome is not known began below offset.
-func (l *Log) UndecidedBelow(offset int64) bool { return l.firstUndecided() < offset }
-
 func (l *Log) firstUnstable() int64 { return max(l.firstUndecided(), l.StartOffset()) }
 
 // firstUndecided returns the first offset of the oldest transaction whose outcome is not known, or math.MaxInt64.

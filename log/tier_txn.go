@@ -114,3 +114,6 @@ func (l *Log) restoreRemoteTransactions(state *producer.State, now int64) error 
 	state.Restore(slices.Collect(maps.Values(open)), list[0].base, now)
 	return nil
 }
+
+// UndecidedBelow implements tierlog.Tier.
+func (t tier) UndecidedBelow(offset int64) bool { return t.log.firstUndecided() < offset }

@@ -19,6 +19,9 @@ type Tier interface {
 	// opened. It reads the start of each segment with MinSkipped or more offsets, once. It does not find a range whose
 	// empty batch compaction has removed.
 	Skips() Skips
+	// UndecidedBelow reports whether a transaction whose outcome is not known began below offset. Its first records
+	// may have left the log.
+	UndecidedBelow(offset int64) bool
 
 	// Mark durably notes that the log may start below its first segment. DeleteCopied does so too, but the disk may
 	// be full by then. It writes only if the log start or the leader epochs have changed.

@@ -253,7 +253,7 @@ func stableEndMayFall(p *replica.Partition, stable int64) bool {
 	}
 	// While the ISR is below its minimum, the replicas outside it are eligible too. They may stay away for long, so they
 	// count only if a transaction is known to have lost its beginning.
-	allCount := p.UnderMinISR() && p.Log.UndecidedBelow(stable)
+	allCount := p.UnderMinISR() && p.Log.Tier().UndecidedBelow(stable)
 	lacksStart := func(f isr.Follower) bool { return (f.InSync || allCount) && f.LogStart < stable }
 	if !slices.ContainsFunc(p.Followers(), lacksStart) {
 		return false
