@@ -124,6 +124,46 @@ func TestBrokerWithAHungDiskTellsNoOutdatedEnd(t *testing.T) {
 	})
 }
 
+// A client that misses a topic may drop its subscription, and one that misses a partition hashes keys differently.
+func TestBrokerWithAHungDiskOmitsNoNewTopicOrPartition(t *testing.T) {
+	brokertest.Run(t, func(t testing.TB) {
+		c, disk := startWithFaultyController(t)
+		frozen := make(chan struct{})
+		defer close(frozen)
+		disk.Add(faultfs.Rule{Match: func(o faultfs.Op) bool { return o.Kind.Changes() }, Block: frozen})
+		records := kafkatest.Batch(t, batch.None, kafkatest.NewRecord("", "stuck", kafkatest.NowMillis()))
+		stuck := kafkatest.ProduceRequest("led", 0, -1, records)
+		stuck.Version = 7
+		c.Brokers[0].Dial().Send(stuck)
+		awaitHandOver(t, c, "a disk does not respond")
+		waittest.For(t, func() bool { return c.Brokers[0].Dial().DescribeTopic("led").Partitions[0].Leader > 0 })
+
+		working := c.Brokers[1].Dial()
+		added := kafkatest.NewTopic("new", -1, -1)
+		added.ReplicaAssignment = []kmsg.CreateTopicsRequestTopicReplicaAssignment{{Replicas: []int32{1, 2}}}
+		waittest.For(t, func() bool {
+			kafkatest.Do[*kmsg.CreateTopicsResponse](working, 7, kafkatest.CreateTopicsRequest(added))
+			kafkatest.Do[*kmsg.CreatePartitionsResponse](working, 3, kafkatest.CreatePartitionsRequest("led", 2, []int32{1, 2, 0}))
+			return len(working.DescribeTopic("new").Partitions) == 1 && len(working.DescribeTopic("led").Partitions) == 2
+		})
+
+		shown := map[string]kmsg.MetadataResponseTopic{}
+		for _, topic := range kafkatest.Do[*kmsg.MetadataResponse](c.Brokers[0].Dial(), 12, kmsg.NewPtrMetadataRequest()).Topics {
+			shown[*topic.Topic] = topic
+		}
+		kafkatest.WantCode(t, "the new topic among all", shown["new"].ErrorCode, kerr.LeaderNotAvailable)
+		for _, topic := range []kmsg.MetadataResponseTopic{shown["led"], c.Brokers[0].Dial().DescribeTopic("led")} {
+			if len(topic.Partitions) != 2 || topic.Partitions[1].Leader != 1 {
+				t.Errorf("the topic has the partitions %+v, want a second one that broker 1 leads", topic.Partitions)
+			}
+		}
+		byID := kmsg.NewPtrMetadataRequest()
+		byID.Topics = []kmsg.MetadataRequestTopic{{TopicID: working.DescribeTopic("new").TopicID}}
+		described := kafkatest.Do[*kmsg.MetadataResponse](c.Brokers[0].Dial(), 12, byID).Topics[0]
+		kafkatest.WantCode(t, "the new topic by its id", described.ErrorCode, kerr.LeaderNotAvailable)
+	})
+}
+
 func TestBrokerWithAFullDiskGivesUpItsPartitions(t *testing.T) {
 	brokertest.Run(t, func(t testing.TB) {
 		c, disk := startWithFaultyController(t)

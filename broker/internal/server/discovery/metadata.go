@@ -35,7 +35,7 @@ func (h *Handlers) handleMetadata(ctx context.Context, req api.Request, r *kmsg.
 	}
 	away := h.Gate.Diversion(req.Request)
 	var found []foundTopic
-	if r.Topics == nil || r.Version == 0 && len(r.Topics) == 0 {
+	if asksForAll(r) {
 		found = h.visibleTopics(req)
 	} else {
 		for _, in := range distinctTopics(r) {
@@ -67,9 +67,13 @@ func (h *Handlers) handleMetadata(ctx context.Context, req api.Request, r *kmsg.
 		}
 	}
 	if away != nil {
-		h.takeLeadersFromOthers(ctx, live, req.Conn.Listener, resp)
+		h.updateFromOtherBroker(ctx, req, r, live, resp)
 	}
 	return resp
+}
+
+func asksForAll(r *kmsg.MetadataRequest) bool {
+	return r.Topics == nil || (r.Version == 0 && len(r.Topics) == 0)
 }
 
 // foundTopic is a topic of a Metadata response, or the error for a requested one.
@@ -165,6 +169,9 @@ func (h *Handlers) findTopic(
 ) (*replica.Topic, error) {
 	if in.TopicID != [16]byte{} {
 		t := h.Catalog.ByID(in.TopicID)
+		if away != nil && !announced(t) {
+			return nil, kerr.LeaderNotAvailable
+		}
 		if !announced(t) || hiddenFrom(req, t) {
 			return nil, kerr.UnknownTopicID
 		}

@@ -1,0 +1,95 @@
+package discovery
+
+import (
+	"context"
+	"slices"
+	"time"
+
+	"github.com/twmb/franz-go/pkg/kerr"
+	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"gregor/broker/internal/core/api"
+	"gregor/broker/internal/core/cluster"
+	"gregor/broker/internal/replication/replica"
+)
+
+// otherBrokerWait bounds the request of askOtherBroker.
+const otherBrokerWait = time.Second
+
+// updateFromOtherBroker adds what a working broker knows to the response of one that turns clients away, and so may
+// not hear from the controller any more.
+func (h *Handlers) updateFromOtherBroker(
+	ctx context.Context, req api.Request, r *kmsg.MetadataRequest, live *cluster.Snapshot, resp *kmsg.MetadataResponse,
+) {
+	question := kmsg.NewPtrMetadataRequest()
+	described := map[string]int{} // indexes into resp.Topics
+	for i, t := range resp.Topics {
+		if len(t.Partitions) > 0 { // the client may describe it
+			question.Topics = append(question.Topics, kmsg.MetadataRequestTopic{Topic: t.Topic})
+			described[*t.Topic] = i
+		}
+	}
+	if asksForAll(r) {
+		question.Topics = nil
+	} else if len(described) == 0 {
+		return
+	}
+	for _, theirs := range h.askOtherBroker(ctx, live, question) {
+		if theirs.Topic == nil {
+			continue
+		}
+		if i, known := described[*theirs.Topic]; known {
+			updatePartitions(req, r, live, &resp.Topics[i], theirs)
+		} else if req.May(api.Describe, api.Topic(*theirs.Topic)) {
+			// The topic gets no partitions, because the other broker shows us those that it hides from clients too.
+			name := kmsg.MetadataRequestTopic{Topic: theirs.Topic}
+			resp.Topics = append(resp.Topics, failedTopic(req, r, &name, kerr.LeaderNotAvailable))
+		}
+	}
+}
+
+// askOtherBroker returns no topics if no other broker answers in time.
+func (h *Handlers) askOtherBroker(
+	ctx context.Context, live *cluster.Snapshot, question *kmsg.MetadataRequest,
+) []kmsg.MetadataResponseTopic {
+	ids := live.IDs()
+	other := slices.IndexFunc(ids, func(id int32) bool { return id != live.Self && h.Fit(id) })
+	if other < 0 {
+		return nil
+	}
+	ctx, cancel := context.WithTimeout(ctx, otherBrokerWait)
+	defer cancel()
+	resp, err := h.Peers.Request(ctx, ids[other], question)
+	if err != nil {
+		return nil
+	}
+	return resp.(*kmsg.MetadataResponse).Topics
+}
+
+// updatePartitions takes later leaders and added partitions from another broker's description of a topic. A client that
+// is told of no leader waits before it asks again, franz-go for five seconds.
+func updatePartitions(
+	req api.Request, r *kmsg.MetadataRequest, live *cluster.Snapshot,
+	ours *kmsg.MetadataResponseTopic, theirs kmsg.MetadataResponseTopic,
+) {
+	slices.SortFunc(theirs.Partitions, func(a, b kmsg.MetadataResponseTopicPartition) int {
+		return int(a.Partition - b.Partition) // Kafka lists them in any order
+	})
+	for _, p := range theirs.Partitions {
+		served := p.Leader != live.Self && live.Reachable(p.Leader, req.Conn.Listener)
+		switch index := int(p.Partition); {
+		case index == len(ours.Partitions):
+			if !served {
+				p.Leader, p.ErrorCode = replica.NoLeader, kerr.LeaderNotAvailable.Code
+			}
+			if r.Version == 0 {
+				hideUnreachable(&p, live, req.Conn.Listener)
+			}
+			ours.Partitions = append(ours.Partitions, p)
+		case index >= 0 && index < len(ours.Partitions) && served:
+			if own := &ours.Partitions[index]; own.Partition == p.Partition && p.LeaderEpoch > own.LeaderEpoch {
+				own.ErrorCode, own.Leader, own.LeaderEpoch = p.ErrorCode, p.Leader, p.LeaderEpoch
+			}
+		}
+	}
+}
