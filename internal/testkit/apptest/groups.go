@@ -24,10 +24,14 @@ func (p *process) consume(group string, more ...kgo.Opt) {
 	defer client.CloseAllowingRebalance()
 	for p.working.Err() == nil {
 		orders := p.poll(group, client)
-		p.history.receive(group, orders)
+		p.history.noteAll(received(group), orders)
+		repeated := p.history.findRepeated(group, orders)
 		p.hangIfAsked(group)
 		err := client.CommitUncommittedOffsets(p.alive) // without new orders, this repeats a commit that has failed
 		if err == nil {
+			// Only the commit shows that this client is still a member. After an outage it may not know yet that another
+			// has its partition, and a broker serves its fetches all the same.
+			p.history.noteRepeated(repeated)
 			p.history.noteAll(finished(group), orders)
 		}
 		p.report(group, err)

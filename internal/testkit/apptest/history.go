@@ -111,12 +111,27 @@ func (h *history) settle() {
 // receive notes the records that a member of a group has got.
 func (h *history) receive(group string, records []*kgo.Record) {
 	h.noteAll(received(group), records)
+	h.noteRepeated(h.findRepeated(group, records))
+}
+
+// findRepeated returns an error for the first of the records that the group had finished when the history was settled.
+func (h *history) findRepeated(group string, records []*kgo.Record) error {
 	h.mu.Lock()
 	defer h.mu.Unlock()
 	for _, r := range records {
-		if at, done := h.times[finished(group)][saleOf(r)]; done && !at.After(h.settled) && h.repeated == nil {
-			h.repeated = wrongf("%s has got %s again, %v after it had finished it", group, place(r), time.Since(at))
+		if at, done := h.times[finished(group)][saleOf(r)]; done && !at.After(h.settled) {
+			return wrongf("%s has got %s again, %v after it had finished it", group, place(r), time.Since(at))
 		}
+	}
+	return nil
+}
+
+// noteRepeated keeps the first result of findRepeated that is not nil.
+func (h *history) noteRepeated(repeated error) {
+	h.mu.Lock()
+	defer h.mu.Unlock()
+	if h.repeated == nil {
+		h.repeated = repeated
 	}
 }
 
