@@ -19,7 +19,7 @@ func (b *instance) startClusterwide(_ context.Context, s *services) error {
 		Controller: s.controlPlane.active,
 		Elected:    b.store.Controller.Seated,
 		Informed:   s.controlPlane.informed,
-		TurnsAway:  s.server.turnAway.DisownsController,
+		TurnsAway:  s.server.turnAway.MayBeOutdated,
 		Fit:        s.replication.heartbeats.Fit,
 		Forwarding: b.newRelay(),
 		Asking:     b.newRelay(),

@@ -16,6 +16,7 @@ import (
 	"gregor/broker/internal/core/health"
 	"gregor/broker/internal/testkit/brokertest"
 	"gregor/broker/internal/testkit/kafkatest"
+	"gregor/broker/peers"
 	"gregor/internal/problem"
 	"gregor/internal/testkit/waittest"
 	"gregor/log/batch"
@@ -161,6 +162,15 @@ func TestBrokerWithAHungDiskOmitsNoNewTopicOrPartition(t *testing.T) {
 		byID.Topics = []kmsg.MetadataRequestTopic{{TopicID: working.DescribeTopic("new").TopicID}}
 		described := kafkatest.Do[*kmsg.MetadataResponse](c.Brokers[0].Dial(), 12, byID).Topics[0]
 		kafkatest.WantCode(t, "the new topic by its id", described.ErrorCode, kerr.LeaderNotAvailable)
+
+		command := c.Brokers[0].Dial() // it is not sent away, so that it can find the cause
+		kafkatest.Do[*kmsg.ApiVersionsResponse](command, 3,
+			&kmsg.ApiVersionsRequest{ClientSoftwareName: peers.SoftwareName, ClientSoftwareVersion: "test"})
+		all := kafkatest.Do[*kmsg.MetadataResponse](command, 12, kmsg.NewPtrMetadataRequest()).Topics
+		if !slices.ContainsFunc(all, func(t kmsg.MetadataResponseTopic) bool { return *t.Topic == "new" && len(t.Partitions) == 1 }) {
+			t.Errorf("a command is shown %+v, want the new topic with its partition", all)
+		}
+		kafkatest.WantCode(t, "the new topic for a command", command.DescribeTopic("new").ErrorCode, kerr.LeaderNotAvailable)
 	})
 }
 

@@ -34,12 +34,14 @@ func (h *Handlers) handleMetadata(ctx context.Context, req api.Request, r *kmsg.
 		return resp
 	}
 	away := h.Gate.Diversion(req.Request)
+	// This includes gregor's commands, which are not sent away. Brokers get its own view, or two could ask each other.
+	outdated := h.Gate.MayBeOutdated() && !req.FromBroker
 	var found []foundTopic
 	if asksForAll(r) {
 		found = h.visibleTopics(req)
 	} else {
 		for _, in := range distinctTopics(r) {
-			t, err := h.findTopic(ctx, req, r, in, away)
+			t, err := h.findTopic(ctx, req, r, in, outdated)
 			found = append(found, foundTopic{topic: t, requested: in, err: err})
 		}
 	}
@@ -66,7 +68,7 @@ func (h *Handlers) handleMetadata(ctx context.Context, req api.Request, r *kmsg.
 			resp.Topics[i] = describeTopic(req, r, f.topic, live, away)
 		}
 	}
-	if away != nil {
+	if outdated {
 		h.updateFromOtherBroker(ctx, req, r, live, resp)
 	}
 	return resp
@@ -103,7 +105,7 @@ func (h *Handlers) controller(req api.Request, live *cluster.Snapshot) int32 {
 		// that is not among the brokers, so this broker takes the requests and forwards them.
 		return live.Self
 	}
-	if live.Controller != live.Self || !h.Gate.DisownsController() {
+	if live.Controller != live.Self || !h.Gate.MayBeOutdated() {
 		return live.Controller
 	}
 	// A controller that turns clients away guesses its successor, because librdkafka would wait for a missing one
@@ -164,12 +166,11 @@ func failedTopic(
 
 // findTopic returns a topic that was requested by name or id, which it may create.
 func (h *Handlers) findTopic(
-	ctx context.Context, req api.Request, r *kmsg.MetadataRequest, in *kmsg.MetadataRequestTopic,
-	away *turnaway.Diversion,
+	ctx context.Context, req api.Request, r *kmsg.MetadataRequest, in *kmsg.MetadataRequestTopic, outdated bool,
 ) (*replica.Topic, error) {
 	if in.TopicID != [16]byte{} {
 		t := h.Catalog.ByID(in.TopicID)
-		if away != nil && !announced(t) {
+		if outdated && !announced(t) {
 			return nil, kerr.LeaderNotAvailable
 		}
 		if !announced(t) || hiddenFrom(req, t) {
@@ -184,7 +185,7 @@ func (h *Handlers) findTopic(
 		return nil, err
 	}
 	t := h.Catalog.ByName(*in.Topic)
-	if away != nil && !announced(t) {
+	if outdated && !announced(t) {
 		return nil, kerr.LeaderNotAvailable
 	}
 	if t == nil {
@@ -205,9 +206,11 @@ func (h *Handlers) findTopic(
 // announced reports whether clients may be told of a topic, which may be nil.
 func announced(t *replica.Topic) bool { return t != nil && len(t.Announced()) > 0 }
 
-// hiddenFrom exempts the broker that fills a hidden topic, and the command that deletes an unfinished one.
-func hiddenFrom(req api.Request, t *replica.Topic) bool {
-	return t.Hidden() && !req.FromBroker && req.Conn.SoftwareName != peers.SoftwareName
+func hiddenFrom(req api.Request, t *replica.Topic) bool { return t.Hidden() && !seesHidden(req) }
+
+// seesHidden exempts the broker that fills a hidden topic, and the command that deletes an unfinished one.
+func seesHidden(req api.Request) bool {
+	return req.FromBroker || req.Conn.SoftwareName == peers.SoftwareName
 }
 
 // unreachable returns the error code for a partition whose leader has no endpoint on the client's listener.

@@ -41,11 +41,24 @@ func (h *Handlers) updateFromOtherBroker(
 		if i, known := described[*theirs.Topic]; known {
 			updatePartitions(req, r, live, &resp.Topics[i], theirs)
 		} else if req.May(api.Describe, api.Topic(*theirs.Topic)) {
-			// The topic gets no partitions, because the other broker shows us those that it hides from clients too.
-			name := kmsg.MetadataRequestTopic{Topic: theirs.Topic}
-			resp.Topics = append(resp.Topics, failedTopic(req, r, &name, kerr.LeaderNotAvailable))
+			resp.Topics = append(resp.Topics, unknownHere(req, r, live, theirs))
 		}
 	}
+}
+
+// unknownHere describes a topic that only the other broker knows. That broker shows its hidden topics to this one, so
+// most clients are only told to ask again.
+func unknownHere(
+	req api.Request, r *kmsg.MetadataRequest, live *cluster.Snapshot, theirs kmsg.MetadataResponseTopic,
+) kmsg.MetadataResponseTopic {
+	name := kmsg.MetadataRequestTopic{Topic: theirs.Topic, TopicID: theirs.TopicID}
+	out := failedTopic(req, r, &name, kerr.LeaderNotAvailable)
+	out.IsInternal = theirs.IsInternal
+	if seesHidden(req) {
+		out.ErrorCode = theirs.ErrorCode
+		updatePartitions(req, r, live, &out, theirs)
+	}
+	return out
 }
 
 // askOtherBroker returns no topics if no other broker answers in time.

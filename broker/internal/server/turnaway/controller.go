@@ -11,9 +11,9 @@ import (
 	"gregor/wire"
 )
 
-// DisownsController reports whether this broker must not act as the controller for clients, or name itself as that. It
-// may not know that it has been replaced.
-func (g *Gate) DisownsController() bool {
+// MayBeOutdated reports whether this broker may miss the changes in its cluster. It must then not act as the controller
+// for clients, name itself as that, or claim that a topic is missing.
+func (g *Gate) MayBeOutdated() bool {
 	if g == nil {
 		return false
 	}
@@ -30,7 +30,7 @@ func (g *Gate) GuardController(routes []api.Route) []api.Route {
 			continue
 		}
 		routes[i].Handle = func(ctx context.Context, req api.Request) wire.Reply {
-			if g.DisownsController() {
+			if g.MayBeOutdated() {
 				return wire.Reply{Body: wire.Message(notController(req.Body))}
 			}
 			return route.Handle(ctx, req)
