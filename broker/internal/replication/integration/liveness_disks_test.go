@@ -142,14 +142,17 @@ func TestBrokerWithAHungDiskOmitsNoNewTopicOrPartition(t *testing.T) {
 		working := c.Brokers[1].Dial()
 		added := kafkatest.NewTopic("new", -1, -1)
 		added.ReplicaAssignment = []kmsg.CreateTopicsRequestTopicReplicaAssignment{{Replicas: []int32{1, 2}}}
+		grown := kafkatest.CreatePartitionsRequest("led", 2, []int32{1, 2, 0})
 		waittest.For(t, func() bool {
 			kafkatest.Do[*kmsg.CreateTopicsResponse](working, 7, kafkatest.CreateTopicsRequest(added))
-			kafkatest.Do[*kmsg.CreatePartitionsResponse](working, 3, kafkatest.CreatePartitionsRequest("led", 2, []int32{1, 2, 0}))
-			return len(working.DescribeTopic("new").Partitions) == 1 && len(working.DescribeTopic("led").Partitions) == 2
+			kafkatest.Do[*kmsg.CreatePartitionsResponse](working, 3, grown)
+			created := len(working.DescribeTopic("new").Partitions) == 1
+			return created && len(working.DescribeTopic("led").Partitions) == 2
 		})
 
 		shown := map[string]kmsg.MetadataResponseTopic{}
-		for _, topic := range kafkatest.Do[*kmsg.MetadataResponse](c.Brokers[0].Dial(), 12, kmsg.NewPtrMetadataRequest()).Topics {
+		metadata := kafkatest.Do[*kmsg.MetadataResponse](c.Brokers[0].Dial(), 12, kmsg.NewPtrMetadataRequest())
+		for _, topic := range metadata.Topics {
 			shown[*topic.Topic] = topic
 		}
 		kafkatest.WantCode(t, "the new topic among all", shown["new"].ErrorCode, kerr.LeaderNotAvailable)
@@ -167,10 +170,12 @@ func TestBrokerWithAHungDiskOmitsNoNewTopicOrPartition(t *testing.T) {
 		kafkatest.Do[*kmsg.ApiVersionsResponse](command, 3,
 			&kmsg.ApiVersionsRequest{ClientSoftwareName: peers.SoftwareName, ClientSoftwareVersion: "test"})
 		all := kafkatest.Do[*kmsg.MetadataResponse](command, 12, kmsg.NewPtrMetadataRequest()).Topics
-		if !slices.ContainsFunc(all, func(t kmsg.MetadataResponseTopic) bool { return *t.Topic == "new" && len(t.Partitions) == 1 }) {
+		isNew := func(t kmsg.MetadataResponseTopic) bool { return *t.Topic == "new" && len(t.Partitions) == 1 }
+		if !slices.ContainsFunc(all, isNew) {
 			t.Errorf("a command is shown %+v, want the new topic with its partition", all)
 		}
-		kafkatest.WantCode(t, "the new topic for a command", command.DescribeTopic("new").ErrorCode, kerr.LeaderNotAvailable)
+		described = command.DescribeTopic("new")
+		kafkatest.WantCode(t, "the new topic for a command", described.ErrorCode, kerr.LeaderNotAvailable)
 	})
 }
 
