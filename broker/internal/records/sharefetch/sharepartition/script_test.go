@@ -228,20 +228,8 @@ func showRange(first, last int64) string {
 
 // checkSpans checks what must hold for the spans between events.
 func checkSpans(t testing.TB, p *Partition) {
-	next := p.StartOffset()
-	for i, s := range p.spans.list {
-		_, writing := p.inFlight[s.write]
-		switch {
-		case s.first != next || s.last < s.first:
-			t.Fatalf("span %+v does not continue at %d", s, next)
-		case i == 0 && final(s.state):
-			t.Fatalf("the start offset stays at the finished span %+v", s)
-		case s.write != 0 && !writing:
-			t.Fatalf("span %+v waits for a write that has ended", s)
-		}
-		next = s.last + 1
-	}
-	if next != p.end {
-		t.Fatalf("the spans end at %d, not at %d", next, p.end)
+	p.checkSpans()
+	if len(p.spans.list) > 0 && final(p.spans.list[0].state) {
+		t.Fatalf("the start offset stays at the finished span %+v", p.spans.list[0])
 	}
 }
