@@ -13,13 +13,9 @@ import (
 // The controller goes last, so on the way there Kafka controls one gregor and then two, and on the way back gregor
 // controls one Kafka and then two. Every broker leads a third of the partitions and follows the rest.
 func TestRollingMigration(t *testing.T) {
+	long.Only(t)
 	for _, version := range []string{"3.9.1", "2.8.2"} {
-		t.Run(version, func(t *testing.T) {
-			if version == "2.8.2" {
-				long.Only(t)
-			}
-			migrate(t, version)
-		})
+		t.Run(version, func(t *testing.T) { migrate(t, version) })
 	}
 }
 
