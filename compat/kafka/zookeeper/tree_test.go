@@ -23,7 +23,7 @@ import (
 // TestTree runs the tests of package broker/meta/zk that need a ZooKeeper: the contract that both metadata trees keep.
 func TestTree(t *testing.T) {
 	t.Parallel()
-	args := []string{"test", "-vet=off", "-count=1", "-v", "./broker/meta/zk"}
+	args := []string{"test", "-vet=off", "-count=1", "-tags=invariants", "-v", "./broker/meta/zk"}
 	if harness.Race() {
 		args = append(args, "-race")
 	}
