@@ -1,6 +1,6 @@
 # `make help` lists the targets.
 .PHONY: run cluster help build test test-all check policy unit unit-short simulation e2e race race-core race-sample
-.PHONY: race-build generate cross apidiff apidiff-record fuzz stress clean
+.PHONY: test-build race-build generate cross apidiff apidiff-record fuzz stress clean
 
 STATICCHECK = honnef.co/go/tools/cmd/staticcheck@v0.8.2
 APIDIFF = golang.org/x/exp/cmd/apidiff@v0.0.0-20261121134650-e1094eeca1b5
@@ -29,8 +29,9 @@ export GOFLAGS := $(shell go env GOFLAGS 2>/dev/null) -trimpath -gcflags=all=-dw
 export CGO_ENABLED ?= $(if $(filter 1 -race,$(GREGOR_RACE) $(ARGS)),1,0)
 race race-sample race-build bench-test: export CGO_ENABLED = 1
 # The compiler, the analyzers and the tests spend much of their time collecting garbage.
-build test generate check policy unit unit-short simulation race race-sample race-build compat-check cross apidiff: export GOGC = 400
-build check race-build compat-check cross apidiff: export GOMEMLIMIT = 2GiB
+test generate policy unit unit-short simulation race race-sample: export GOGC = 400
+build check test-build race-build compat-check cross apidiff: export GOGC = 400
+build check test-build race-build compat-check cross apidiff: export GOMEMLIMIT = 2GiB
 
 # The unit tests keep their files in memory if there are 2 GiB of room, so that syncs cost nothing. Tests of durability
 # use crashfs, or are in compat. An empty value selects the usual temporary directory.
@@ -86,13 +87,20 @@ generate: ## Update the generated pages of the manual; PKG=./cmd/gregor updates 
 
 test-all: policy unit simulation e2e ## Run policy, unit, simulation and e2e; needs only Go and make
 
+# The analyzers compile every package and its tests. With the flags of the tests, they find that work already done.
+# staticcheck takes such flags only from the environment.
+check: export GOFLAGS += $(UNOPTIMIZED) -tags=invariants,simulation
 check: ## Run gofmt, go vet and staticcheck
 	@unformatted=$$(gofmt -l . 2>/dev/null); if [ -n "$$unformatted" ]; then echo "not formatted, run gofmt -w on:"; echo "$$unformatted"; exit 1; fi
-	go vet -tags simulation ./...
-	go run $(STATICCHECK) -tags simulation ./...
+	go vet ./...
+	go run $(STATICCHECK) ./...
 
 policy: ## Check the rules for imports, file sizes and layout
 	go -C compat test -vet=off -count=1 ./product/policy
+
+# Compiles what unit and simulation both link.
+test-build:
+	@go list -export -deps $(UNOPTIMIZED) $(TAGS) ./... >/dev/null
 
 # The second command tests the system calls on a real file system too.
 unit: ## Run the unit tests
@@ -131,14 +139,16 @@ race: ## Run the unit tests with the race detector; needs a C compiler
 
 race-core: race ## The same as race
 
-# The tests of whole brokers take four fifths of the time of race, and all of them start, load and stop the same
-# goroutines. The sample has those that are about concurrency, and by the length of their names a quarter of the rest.
-WHOLE_BROKERS = gregor/broker %/integration %/offline %/conformance %/filefaults %/internal/command
+# The tests of whole brokers, quorums and log directories, and the models of disks, take most of the time of race. In
+# each of these packages, all tests start, load and stop the same goroutines. The sample has those that are about
+# concurrency, and by the length of their names a quarter of the rest.
+SAMPLED = gregor/broker %/integration %/offline %/conformance %/filefaults %/internal/command \
+	%/quorum/node %/quorum/formation %/logdir %/diskturn
 SAMPLE = -run '^Test(....)*$$|Race|Concurren|AtOnce'
-race-sample: ## Like race, but with a quarter of the tests that run whole brokers
+race-sample: ## Like race, but with a quarter of the tests in the slowest packages
 	status=0; \
-	$(call race_test,$(filter $(WHOLE_BROKERS),$(RACE)),$(SAMPLE)); \
-	$(call race_test,$(filter-out $(WHOLE_BROKERS),$(RACE))); \
+	$(call race_test,$(filter $(SAMPLED),$(RACE)),$(SAMPLE)); \
+	$(call race_test,$(filter-out $(SAMPLED),$(RACE))); \
 	exit $$status
 
 # Compiles what race links.

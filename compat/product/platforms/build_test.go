@@ -37,9 +37,14 @@ func output(t *testing.T, cmd *exec.Cmd) string {
 
 func goForWindows(t *testing.T, args ...string) string {
 	t.Helper()
+	return goFor(t, "windows", "amd64", args...)
+}
+
+func goFor(t *testing.T, system, arch string, args ...string) string {
+	t.Helper()
 	cmd := exec.CommandContext(t.Context(), "go", args...)
 	cmd.Dir = root
-	cmd.Env = append(os.Environ(), "GOOS=windows", "GOARCH=amd64", "CGO_ENABLED=0")
+	cmd.Env = append(os.Environ(), "GOOS="+system, "GOARCH="+arch, "CGO_ENABLED=0")
 	return output(t, cmd)
 }
 
@@ -55,9 +60,13 @@ func (p *listedPackage) Import(path string) (*types.Package, error) {
 	return p.checked[cmp.Or(p.ImportMap[path], path)], nil
 }
 
-// A build takes minutes. Checking the types finds the same mistakes in gregor's code in seconds.
-func TestCompilesForWindows(t *testing.T) {
-	list := goForWindows(t, "list", "-deps", "-json=ImportPath,Dir,GoFiles,ImportMap", "./cmd/gregor")
+func TestCompilesForWindows(t *testing.T) { checkTypes(t, "windows", "amd64") }
+
+func TestCompilesForMacOS(t *testing.T) { checkTypes(t, "darwin", "arm64") }
+
+// checkTypes finds the mistakes in gregor's code that a build would find. It takes seconds, and a build takes minutes.
+func checkTypes(t *testing.T, system, arch string) {
+	list := goFor(t, system, arch, "list", "-deps", "-json=ImportPath,Dir,GoFiles,ImportMap", "./cmd/gregor")
 	checked := map[string]*types.Package{"unsafe": types.Unsafe}
 	positions := token.NewFileSet()
 	for decoder := json.NewDecoder(strings.NewReader(list)); decoder.More(); { // dependencies come first
