@@ -27,6 +27,8 @@ var (
 	errAlone  = errors.New("the partition has no other replica")
 	// errNoPatch means that the replica from which this one would be rebuilt is not known to share the damage.
 	errNoPatch = errors.New("it cannot be repaired in place")
+	// errUncommitted means that the damage keeps followers from fetching, and so keeps its own records uncommitted.
+	errUncommitted = fmt.Errorf("%w, because the other replicas serve only committed records", errNoPatch)
 )
 
 // damagedSegment is damage that could not be repaired. It is immutable.
@@ -68,6 +70,9 @@ func (s *Scrubber) repair(ctx context.Context, p *replica.Partition, id log.Segm
 			s.found.Add(1)
 		}
 		sources[i], errs[i] = s.patch(ctx, p, d)
+		if errors.Is(errs[i], errNoCopy) && needsAnotherLeader(p, d) {
+			errs[i] = errUncommitted
+		}
 	}
 	left := damage
 	if slices.Contains(errs, nil) {
@@ -99,6 +104,13 @@ func (s *Scrubber) repair(ctx context.Context, p *replica.Partition, id log.Segm
 		s.remember(p, id, left, why)
 	}
 	return result
+}
+
+// needsAnotherLeader reports whether d lies in records that this leader has yet to commit, and the rest of the ISR can
+// go on without it. They have every committed record.
+func needsAnotherLeader(p *replica.Partition, d log.Damage) bool {
+	l := p.Leadership()
+	return l.IsLeader && d.Next > p.Log.HighWatermark() && len(l.ISR) > p.MinISR()
 }
 
 func overlaps(all []log.Damage, d log.Damage) bool {
@@ -166,6 +178,10 @@ func (s *Scrubber) remember(p *replica.Partition, id log.SegmentID, damage []log
 	}
 	l := p.Leadership()
 	turn := time.Duration(slices.Index(l.Replicas, s.config.Replicas.NodeID())) * rebuildStagger
+	if errors.Is(why, errUncommitted) {
+		// Producers are waiting. One retry repairs it in place if the followers had already fetched the records.
+		turn = firstRetry
+	}
 	if d.rebuild && s.Rebuild != nil && now.Sub(d.since) >= turn && !p.Log.NeedsRebuild() {
 		s.Rebuild(p, &damage[0].CorruptError)
 	}
