@@ -30,6 +30,7 @@ type proxy struct {
 	target   atomic.Pointer[side]
 	hangs    atomic.Bool
 	ignored  atomic.Pointer[[]kmsg.Key] // never get a response
+	closing  atomic.Pointer[[]kmsg.Key] // end their connection
 	held     atomic.Int32               // requests other than Fetch that got no response
 	// onTransactions changes the requests and responses that list or describe transactions.
 	onTransactions atomic.Pointer[strings.Replacer]
@@ -52,8 +53,8 @@ func startProxy(t testing.TB, versions *kversion.Versions) *proxy {
 }
 
 // newSource puts a new cluster behind the proxy.
-func (p *proxy) newSource() *side {
-	source := start(p.t, "advertised.listeners", "PLAINTEXT://"+p.address)
+func (p *proxy) newSource(settings ...string) *side {
+	source := start(p.t, append(settings, "advertised.listeners", "PLAINTEXT://"+p.address)...)
 	source.fill("t")
 	if old := p.target.Swap(source); old != nil {
 		old.broker.Kill()
@@ -89,6 +90,9 @@ func (p *proxy) serve(client net.Conn) {
 				p.held.Add(1)
 			}
 		case p.ignored.Load() != nil && slices.Contains(*p.ignored.Load(), key):
+		case p.closing.Load() != nil && slices.Contains(*p.closing.Load(), key):
+			p.held.Add(1)
+			return
 		case key == kmsg.ApiVersions:
 			resp := new(kmsg.ApiVersionsResponse)
 			p.versions.EachMaxKeyVersion(func(key, highest int16) {

@@ -42,6 +42,7 @@ type Client struct {
 	clusterID string
 	brokers   map[int32]string // replaced as a whole
 	conns     map[int32]*peers.Conn
+	dials     int // counts the calls of nextAddresses
 	ignored   map[int16]ignoredRequest
 	closed    bool
 }
@@ -128,7 +129,7 @@ func (c *Client) conn(ctx context.Context, broker int32) (*peers.Conn, error) {
 	case conn != nil && !conn.Broken():
 		return conn, nil
 	case broker == anyBroker:
-		conn, err = c.dialAny(ctx, slices.AppendSeq(slices.Clone(c.Source.Servers), maps.Values(brokers)))
+		conn, err = c.dialAny(ctx, c.nextAddresses())
 	case brokers[broker] == "":
 		err = fmt.Errorf("broker %d of the source is down", broker)
 	default:
@@ -152,6 +153,17 @@ func (c *Client) conn(ctx context.Context, broker int32) (*peers.Conn, error) {
 	}
 	c.conns[broker] = conn
 	return conn, nil
+}
+
+// nextAddresses returns all addresses of the source, and begins with another one each time. A broker that turns its
+// clients away still accepts their connections, so it must not always be tried first.
+func (c *Client) nextAddresses() []string {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	all := slices.Concat(c.Source.Servers, slices.Sorted(maps.Values(c.brokers)))
+	first := c.dials % len(all)
+	c.dials++
+	return slices.Concat(all[first:], all[:first])
 }
 
 // dialAny returns the first connection that works, or the error that says most.

@@ -24,6 +24,8 @@ const (
 type ignoredRequest struct {
 	count int
 	until time.Time
+	// answered shows that the source has the request. Later failures are faults of a broker or of the network.
+	answered bool
 }
 
 // isOptional leaves out DescribeConfigs: without its retention, a copy might delete records that the source keeps.
@@ -47,18 +49,19 @@ func (c *Client) doOptional(ctx context.Context, broker int32, req kmsg.Request,
 	attempt, cancel := context.WithTimeout(ctx, timeout)
 	defer cancel()
 	resp, err := c.do(attempt, broker, req, limit)
-	switch {
-	case err == nil:
-		ignored.count = 0
-	case errors.Is(err, peers.ErrUnsupported) || !c.responds(ctx, broker):
+	if err != nil && (ignored.answered || errors.Is(err, peers.ErrUnsupported) || !c.responds(ctx, broker)) {
 		return nil, err
+	}
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	switch {
+	case err == nil || c.ignored[req.Key()].answered: // another broker may have answered meanwhile
+		ignored = ignoredRequest{answered: true}
 	case c.Impatient || ignored.count+1 >= maxIgnored:
 		ignored.until, err = time.Now().Add(ignoredPause), unsupported
 	default:
 		ignored.count++
 	}
-	c.mu.Lock()
-	defer c.mu.Unlock()
 	c.ignored[req.Key()] = ignored
 	return resp, err
 }
