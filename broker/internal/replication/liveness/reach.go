@@ -97,6 +97,10 @@ func (w *watch) inheritContact(old *watch, timeout time.Duration) {
 	if w.address != old.address || w.epoch != 0 && old.epoch != 0 {
 		return
 	}
+	if !old.responded.Load() {
+		// The time for its start still counts from its registration. It may have registered again from behind a cut.
+		w.patience.Store(max(old.patience.Load(), int64(timeout)))
+	}
 	if old.state() == Silent {
 		w.current.Store(int32(Silent))
 		w.patience.Store(-1)

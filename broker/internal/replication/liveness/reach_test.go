@@ -62,6 +62,15 @@ func TestNewControllerStillKnowsWhoIsSilent(t *testing.T) {
 	})
 }
 
+func TestChangeOfControllerDoesNotRenewTheTimeForAStart(t *testing.T) {
+	run(t, paused, func(f *fixture) {
+		f.after(startGrace/2, Healthy, 0)
+		f.register(0) // only a controller knows epochs
+		f.after(startGrace/2, Healthy, 0)
+		f.after(2*timeout, Silent, 1)
+	})
+}
+
 // An election that has passed over the broker is repeated only if the subscribers hear of the change.
 func TestEndOfReportWithRegistrationIsAChange(t *testing.T) {
 	run(t, serving, func(f *fixture) {
