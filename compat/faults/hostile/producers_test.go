@@ -20,7 +20,8 @@ func TestAdviceForTheMemoryOfShortLivedProducers(t *testing.T) {
 	b := harness.Start(t, harness.Config{Set: []string{
 		"gregor.memory.limit.bytes=41943040", "producer.id.expiration.check.interval.ms=100",
 	}})
-	b.Create(t, partitions, []string{"flush.messages=1000000"}, "jobs") // syncs would take most of the time
+	// Syncs would take most of the time.
+	b.Create(t, partitions, []string{"flush.messages=1000000"}, "jobs")
 	client := b.Client(t, kgo.MaxVersions(kversion.V3_9_0())) // later versions name topics by their IDs
 	for id := range int64(producers) {
 		first := batch{change: func(rb *kmsg.RecordBatch) {
