@@ -1,8 +1,6 @@
 package diskspace
 
 import (
-	"cmp"
-	"slices"
 	"sync"
 	"sync/atomic"
 	"time"
@@ -19,8 +17,6 @@ import (
 const (
 	// recheckAfter is how old a measurement may be to reject a write by it.
 	recheckAfter = 100 * time.Millisecond
-	// rankAfter is how long the list of the largest topics is used, which takes a look at every segment.
-	rankAfter = 5 * time.Second
 )
 
 // disk is a file system with log directories.
@@ -112,20 +108,6 @@ func (d *disk) usage() vfs.Usage {
 	return vfs.Usage{}
 }
 
-func (d *disk) describeStop(usage vfs.Usage, m marks) {
-	if d.level == open {
-		d.stop = nil
-		return
-	}
-	stop := &Stop{Usage: usage, ResumeFree: m.resume}
-	if d.stop != nil && time.Since(d.ranked) < rankAfter {
-		stop.largest = d.stop.largest
-	} else {
-		stop.largest, d.ranked = d.largestTopics(), time.Now()
-	}
-	d.stop = stop
-}
-
 func (d *disk) reportLevel() {
 	if d.guard.LevelChanged == nil {
 		return
@@ -133,21 +115,6 @@ func (d *disk) reportLevel() {
 	levels := [...]diskwatch.Level{open: diskwatch.Working, produceStopped: diskwatch.Full, copyingStopped: diskwatch.Stalled}
 	for _, dir := range d.dirs {
 		d.guard.LevelChanged(dir, levels[d.level])
-	}
-}
-
-func (d *disk) logLevel(was level, usage vfs.Usage) {
-	logger := d.guard.Logger.With("dirs", d.dirs, "free", bytesText(usage.Free))
-	if was == open {
-		logger.Error("almost no space left on the disk: produce requests are rejected; "+
-			"lower the retention of a topic, delete one, or make the disk larger",
-			"resumes_at", bytesText(d.stop.ResumeFree), "largest_topics", d.stop.Largest(everyTopic))
-	}
-	switch {
-	case d.level == open:
-		logger.Info("the disk has enough space again: produce requests are accepted")
-	case d.level == copyingStopped && d.guard.Settings().InCluster():
-		logger.Error("half of the disk's reserve is used: followers on it stop copying, except for internal topics")
 	}
 }
 
@@ -161,23 +128,6 @@ func (d *disk) partitions() (found []*replica.Partition) {
 		}
 	}
 	return found
-}
-
-func (d *disk) largestTopics() []topicSize {
-	sizes := make(map[string]int64)
-	for _, p := range d.partitions() {
-		sizes[p.Topic.Name] += p.Log.Size()
-	}
-	var all []topicSize
-	for name, bytes := range sizes {
-		if bytes > 0 {
-			all = append(all, topicSize{name, bytes})
-		}
-	}
-	slices.SortFunc(all, func(a, b topicSize) int {
-		return cmp.Or(cmp.Compare(b.bytes, a.bytes), cmp.Compare(a.name, b.name))
-	})
-	return slices.Clone(all[:min(len(all), maxRanked)])
 }
 
 func bytesText(n int64) string { return humanize.IBytes(uint64(max(n, 0))) }
