@@ -57,21 +57,40 @@ func (s *Server) isOff(key, listener, value string) bool {
 			return (listener == l.Name || !hasListener(s.Listeners, listener)) && lacks(l.Name)
 		})
 	}
+	secure := strings.Contains(value, "SSL") || strings.Contains(value, "SASL")
 	switch key {
 	case authorizerClass:
 		return value != "" && !s.Authorization.Enabled
 	case allowIfNoACL:
 		return value == "FALSE" && (!s.Authorization.Enabled || s.Authorization.AllowIfNoACL)
 	case clientAuthKey:
-		return value != "" && value != "NONE" &&
-			concerned(func(name string) bool { return s.Protocol(name).TLS() && !s.requiresCertificate(name) })
+		return concerned(func(name string) bool { return s.lacksClientAuth(name, listener != "", value) })
 	case revocationListsKey:
 		return value != "" && concerned(func(name string) bool { return s.Protocol(name).TLS() && !s.Lookup(name, "", key).Given() })
-	case "listeners", protocolMapKey, "security.inter.broker.protocol":
-		secure := strings.Contains(value, "SSL") || strings.Contains(value, "SASL")
-		return secure && !s.given(key) && concerned(func(name string) bool { return s.Protocol(name) == ProtocolPlaintext })
+	case "listeners", protocolMapKey:
+		return secure && !s.given(key) && concerned(s.isPlaintext)
+	case "security.inter.broker.protocol":
+		return secure && !s.given(key) && s.isPlaintext(s.InterBrokerListener)
+	case "zookeeper.set.acl", "zookeeper.ssl.client.enable":
+		return value == "TRUE" && !s.boolean(key) && s.text("zookeeper.connect") != ""
 	}
 	return value == "TRUE" && !s.boolean(key)
+}
+
+func (s *Server) isPlaintext(listener string) bool { return s.Protocol(listener) == ProtocolPlaintext }
+
+// lacksClientAuth reports whether a value of ssl.client.auth, in upper case, would ask more of a listener's clients
+// than the listener does. prefixed says that the key has a listener's prefix.
+func (s *Server) lacksClientAuth(listener string, prefixed bool, value string) bool {
+	protocol := s.Protocol(listener)
+	if value == "" || value == "NONE" || !protocol.TLS() || s.requiresCertificate(listener) {
+		return false
+	}
+	auth := s.Lookup(listener, "", clientAuthKey)
+	if protocol.SASL() && auth.Scope != ScopeListener {
+		return prefixed // KIP-684: the general key does not apply
+	}
+	return !strings.EqualFold(auth.Value, value)
 }
 
 // ignoredProtection checks the static settings. Dynamic ones cannot weaken them, which protection sees to.
@@ -88,7 +107,7 @@ func (b *builder) ignoredProtection() {
 		if isKafkaAuthorizer(strings.TrimSpace(s.static.Values[name])) {
 			key = authorizerClass
 		}
-		if key == "" || key == name || !s.isOff(key, listener, s.static.Values[name]) {
+		if key == "" || key == name || b.isController(listener) || !s.isOff(key, listener, s.static.Values[name]) {
 			continue
 		}
 		if listener != "" && strings.Contains(key, "ssl.") {
@@ -107,10 +126,18 @@ func (b *builder) ignoredProtection() {
 	}
 }
 
+// isController reports whether a listener is one of a KRaft controller, on which gregor does not listen.
+func (b *builder) isController(listener string) bool {
+	named := listener == "CONTROLLER" || slices.Contains(b.controllers, listener)
+	return named && !hasListener(b.server.Listeners, listener)
+}
+
 // ignoredClientAuth refuses ssl.client.auth=required where it reaches no listener, and was probably meant for one.
 func (b *builder) ignoredClientAuth(name string) {
 	s := b.server
-	if name == clientAuthKey && !s.given("listeners") {
+	// The default listener is named PLAINTEXT, but listener.security.protocol.map can give it any protocol.
+	open := slices.ContainsFunc(s.Listeners, func(l Listener) bool { return s.isPlaintext(l.Name) })
+	if name == clientAuthKey && !s.given("listeners") && open {
 		b.fail(name, "would let in clients without a certificate, because listeners is not set; "+
 			"set listeners=SSL://HOST:PORT, or remove this line")
 	}
@@ -119,6 +146,8 @@ func (b *builder) ignoredClientAuth(name string) {
 	if slices.Contains(others, owner) || (hasListener(s.Listeners, owner) && s.Protocol(owner).TLS()) {
 		return
 	}
+	// A name of the operator's own in the protocol map is no typing error. Other nodes may have that listener.
+	declared := s.Protocol(owner).TLS() && !slices.Contains(protocolNames(), owner)
 	var meant []string
 	for _, l := range s.Listeners {
 		decided := s.Lookup(l.Name, "", clientAuthKey).Scope == ScopeListener
@@ -127,7 +156,7 @@ func (b *builder) ignoredClientAuth(name string) {
 		}
 		// With SASL nothing is open, and the line may be left from a listener that is gone.
 		resembles := levenshtein.ComputeDistance(owner, l.Name) <= 1 || strings.HasPrefix(owner, l.Name+".")
-		if resembles || !s.Protocol(l.Name).SASL() {
+		if (resembles && !declared) || !s.Protocol(l.Name).SASL() {
 			meant = append(meant, listenerPrefix+strings.ToLower(l.Name)+"."+clientAuthKey)
 		}
 	}

@@ -47,6 +47,48 @@ func TestHarmlessSecurityKeysAreAccepted(t *testing.T) {
 	}
 }
 
+// What a listener does decides, and not which key has given it its address or its protocol.
+func TestIntactProtectionIsAccepted(t *testing.T) {
+	const (
+		cluster  = "gregor.cluster=a:1,b:1,c:1\ngregor.cluster.address=a:1\n"
+		required = "ssl.client.auth=required\n"
+		mapped   = protocolMapKey + "=PLAINTEXT:SSL\n"
+	)
+	for _, text := range []string{
+		mapped + required,
+		cluster + mapped + required,
+		"host.name=a\nport=1\n" + mapped + required,
+		protocolMapKey + "=PLAINTEXT:SASL_SSL\n" + required,
+		protocolMapKey + "=PLAINTEXT:SASL_PLAINTEXT\n" + required,
+		// The right spelling would change nothing.
+		"listeners=SASL_SSL://:1\nssl.client.authentication=required",
+		"listeners=SSL://:1\nssl.client.auth=requested\nssl.client.auht=requested",
+		"listeners=SASL_SSL://:1\nlistener.name.controller.ssl.client.auht=required",
+		"listeners=SSL://:1,PLAINTEXT://:2\ninter.broker.listener.name=SSL\nsecurity.inter.broker.protocl=SSL",
+		"zookeeper.set.acls=true\nzookeeper.ssl.client.enabled=true",
+		// Nodes share a file, and only some of them have the second listener.
+		"listeners=SITE1://:1\n" + protocolMapKey + "=SITE1:SASL_SSL,SITE2:SSL\nlistener.name.site2." + required,
+	} {
+		fromValidFile(t, text)
+	}
+	for text, want := range map[string]string{
+		cluster + required: "listeners is not set",
+		cluster + required + protocolMapKey + "=PLAINTEXT:PLAINTEXT,SSL:SSL":                               "listeners is not set",
+		required + "gregor.http.listener=https://127.0.0.1:1":                                              "listeners is not set",
+		cluster + mapped + "ssl.client.auht=required":                                                      "write ssl.client.auth,",
+		cluster + mapped + "listener.name.ssl." + required:                                                 "write listener.name.plaintext.ssl",
+		"listeners=SASL_SSL://:1\nlistener.name.sasl_ssl.ssl.client.auht=required":                         "write listener.name.sasl_ssl.ssl",
+		"listeners=SSL://:1\nssl.client.auth=requested\nssl.client.auht=required":                          "write ssl.client.auth,",
+		"listeners=SSL://:1\nssl.client.auht=requested":                                                    "write ssl.client.auth,",
+		"listeners=SSL://:1,PLAINTEXT://:2\nsecurity.inter.broker.protocl=SSL":                             "write security.inter.broker",
+		"listeners=SSL1://:1\n" + protocolMapKey + "=SSL1:SASL_SSL,SSL:SSL\nlistener.name.ssl." + required: "name.ssl1.ssl",
+		"zookeeper.connect=a:1\nzookeeper.set.acls=true":                                                   "write zookeeper.set.acl,",
+		"listeners=A://:1\n" + protocolMapKey + "=A:SSL,B:SSL\nlistener.name.b." + required:                "write listener.name.a.ssl",
+	} {
+		wantRejected(t, text, want)
+	}
+}
+
 func TestMistypedSecurityVariablesAreRefused(t *testing.T) {
 	own, _ := Environment([]string{"GREGOR_AUTHORISER_CLASS_NAME=x"})
 	kafka, _, _ := KafkaEnvironment([]string{"KAFKA_AUTHORIZER_CLASSNAME=x"})
