@@ -46,7 +46,8 @@ type Appended struct {
 	LastOffset int64
 	// Duplicate is set for an idempotent producer's retry. Nothing was written, and the offsets are the original's.
 	Duplicate bool
-	// Timestamp is the batch's max timestamp in milliseconds, or the original's for a duplicate.
+	// Timestamp is the batch's max timestamp in milliseconds, or the original's for a duplicate. Messages of magic 0
+	// have none, so for them it is the time of the append.
 	Timestamp int64
 
 	leadership *leadership // for Log.Committed

@@ -16,6 +16,9 @@ import (
 // leader epoch into b, and does not retain b. On return the batch is written but not yet durable. Consumers see it, or
 // the original of a duplicate, when the high watermark passes LastOffset.
 //
+// A batch with LogAppendTime gets the time of the log's clock. That time never falls until the log is closed or follows
+// another leader: if the clock steps back, it stands still.
+//
 // The errors are those of package producer (wrapped), ErrNotLeader, ErrTooLarge, ErrNoSpace, ErrOffline and ErrClosed.
 // After an error, no part of b is in the log.
 func (l *Log) Append(b []byte, h batch.Header, leaderEpoch int32) (Appended, error) {
@@ -95,6 +98,10 @@ func (l *Log) append(b []byte, h *batch.Header, mode appendMode) (Appended, erro
 			return Appended{BaseOffset: dup.FirstOffset, LastOffset: dup.LastOffset, Timestamp: dup.Timestamp,
 				Duplicate: true, leadership: l.role.leadership}, nil
 		}
+	}
+	if h.Attributes&batch.AttrLogAppendTime != 0 {
+		h.MaxTimestamp = l.nextAppendTime(now)
+		setBatchTime(b, h.MaxTimestamp)
 	}
 	return l.write(b, h, now, nil, mode)
 }

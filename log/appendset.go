@@ -11,7 +11,8 @@ import (
 // without a producer id. build receives the offset of the first record and returns the concatenated entries, numbered
 // from there. A compressed wrapper has the offset of its last record, and in magic 0 its inner offsets are absolute
 // (KIP-31). build runs with the log locked, because offsets inside compressed data cannot be changed later. Its result
-// is validated, stamped with the leader epoch in magic 2, and not retained.
+// is validated, stamped with the leader epoch in magic 2, and not retained. Entries with LogAppendTime get their time as
+// in Append.
 //
 // On return the set is written but not yet durable. The errors are those of build and of Append, and batch.ErrInvalid
 // for a malformed set.
@@ -40,7 +41,9 @@ func (l *Log) appendSet(leaderEpoch int32, build func(base int64) ([]byte, error
 		return Appended{}, err
 	}
 	set.stamp(b, leaderEpoch)
-	s, err := l.rollIfDue(set.header(), l.now().UnixMilli())
+	now := l.now().UnixMilli()
+	l.stampAppendTime(&set, b, now)
+	s, err := l.rollIfDue(set.header(), now)
 	if err != nil {
 		return Appended{}, err
 	}
@@ -60,19 +63,23 @@ func (l *Log) appendSet(leaderEpoch int32, build func(base int64) ([]byte, error
 	l.snapshots.since += int64(len(b))
 	l.noteBatchEnd(logPosition{offset: set.last + 1, segment: s.base, pos: end})
 	l.publishEnd(s, logPosition{offset: set.last + 1, segment: s.base, pos: end}, b, syncMode{})
-	return Appended{BaseOffset: base, LastOffset: set.last, Timestamp: set.newest, leadership: l.role.leadership}, nil
+	out := Appended{BaseOffset: base, LastOffset: set.last, Timestamp: set.newest, leadership: l.role.leadership}
+	if set.entries[0].Magic == 0 {
+		out.Timestamp = l.nextAppendTime(now) // none is stored, but the response to the producer has it
+	}
+	return out, nil
 }
 
 type entrySet struct {
 	entries    []batch.Entry
 	base, last int64
 	size       int
-	newest     int64 // the largest timestamp
+	newest     int64 // the largest timestamp; set by stampAppendTime
 }
 
 // readSet checks that b holds whole entries with valid checksums, whose offsets ascend from base.
 func readSet(b []byte, base int64) (entrySet, error) {
-	set := entrySet{base: base, last: base - 1, size: len(b), newest: noTime}
+	set := entrySet{base: base, last: base - 1, size: len(b)}
 	for len(b) > 0 {
 		if err := batch.Verify(b); err != nil {
 			return set, err
@@ -87,7 +94,7 @@ func readSet(b []byte, base int64) (entrySet, error) {
 			return set, fmt.Errorf("appending a set with offset %d after %d: %w", e.LastOffset, set.last, batch.ErrInvalid)
 		}
 		set.entries = append(set.entries, e)
-		set.last, set.newest = e.LastOffset, max(set.newest, e.MaxTimestamp)
+		set.last = e.LastOffset
 		b = b[e.Size:]
 	}
 	if len(set.entries) == 0 {

@@ -14,6 +14,8 @@ type role struct {
 	// appends to a log that has never followed stay plain values.
 	leadership *leadership
 	epoch      int32 // the lowest leader epoch that appends are stamped with
+	// appendTime is the last LogAppendTime of this leadership, in milliseconds.
+	appendTime int64
 
 	mirror       bool      // clients cannot append
 	mirrorWriter *Follower // appends to a mirror that leads
@@ -42,6 +44,7 @@ func (l *Log) Lead(epoch int32, limit int64) error {
 	l.mu.Lock()
 	if l.role.follower != nil {
 		l.role.follower, l.role.leadership = nil, new(leadership)
+		l.role.appendTime = 0
 	}
 	if l.role.epoch != epoch {
 		l.role.epoch, l.role.mirrorWriter = epoch, nil

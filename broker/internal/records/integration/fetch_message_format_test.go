@@ -3,11 +3,14 @@ package integration_test
 import (
 	"fmt"
 	"strings"
+	"sync/atomic"
 	"testing"
+	"time"
 
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"gregor/broker"
 	"gregor/broker/internal/testkit/brokertest"
 	"gregor/broker/internal/testkit/kafkatest"
 	"gregor/log/batch"
@@ -137,6 +140,36 @@ func TestOldFormatTimes(t *testing.T) {
 				if want := format > 0 && version > 1; want != (r.Timestamp >= begin) || !want && r.Timestamp != -1 {
 					t.Errorf("%s fetch v%d: %+v", topic, version, r)
 				}
+			}
+		}
+	}
+}
+
+func TestAppendTimesSurviveAClockThatStepsBack(t *testing.T) {
+	var behind atomic.Int64
+	config := broker.Config{Now: func() time.Time { return time.Now().Add(-time.Duration(behind.Load())) }}
+	c := brokertest.New(t, config, t.TempDir()).MustStart().Dial()
+	record := kafkatest.NewRecord("k", "v", 5)
+	for format, version := range []string{"0.8.2", "0.10.0", "0.11.0"} {
+		topic := fmt.Sprint("stamped", format)
+		c.CreateWithFormat(topic, "message.format.version", version, "message.timestamp.type", "LogAppendTime")
+		var last int64
+		for _, codec := range []batch.Codec{batch.None, batch.Gzip} {
+			for produce, set := range map[int16][]byte{
+				2: kafkatest.MessageSet(t, 1, codec, record), 3: kafkatest.Batch(t, codec, record),
+			} {
+				resp := kafkatest.Do[*kmsg.ProduceResponse](c, produce, kafkatest.ProduceRequest(topic, 0, -1, set))
+				p := resp.Topics[0].Partitions[0]
+				if p.ErrorCode != 0 || p.LogAppendTime < last {
+					t.Fatalf("%s v%d: got %+v after the time %d", topic, produce, p, last)
+				}
+				last = p.LogAppendTime
+				behind.Add(int64(time.Minute))
+			}
+		}
+		for _, e := range c.StoredEntries(topic) {
+			if format > 0 && e.MaxTimestamp != last {
+				t.Errorf("%s: stored %+v, want the time %d", topic, e, last)
 			}
 		}
 	}

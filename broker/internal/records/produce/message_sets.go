@@ -126,9 +126,6 @@ func (h *Handler) storeSet(p *replica.Partition, records []byte, o batch.SetOpti
 		return w.out, err
 	})
 	h.config.DiskAlarm.NoteAppend(err)
-	if header, headerErr := batch.ReadHeader(records); err == nil && headerErr == nil {
-		appended.Timestamp = header.MaxTimestamp // magic 0 stores none, but the response has the append time
-	}
 	return appended, err
 }
 
