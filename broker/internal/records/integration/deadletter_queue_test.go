@@ -134,6 +134,23 @@ func TestSizeLimit(t *testing.T) {
 	}
 }
 
+// The readers of a dead-letter topic need not have the codec of the jobs' producer.
+func TestDeadLettersAreCompressedOnlyToFit(t *testing.T) {
+	t.Parallel()
+	for limit, want := range map[string]batch.Codec{"4000000": batch.None, "100000": batch.Gzip} {
+		f := startDeadLetters(t)
+		f.client.CreateTopic("dlq.jobs", 1, acceptKey, "true", "max.message.bytes", limit)
+		configure(f.client, "dlq.jobs", true)
+		f.produce(batch.Zstd, strings.Repeat("c", 1_100_000))
+		f.reject(0, 0)
+		f.awaitDone(1)
+
+		if got := f.client.StoredEntries("dlq.jobs"); len(got) != 1 || got[0].Codec != want {
+			t.Errorf("max.message.bytes=%s: stored %+v, want codec %d", limit, got, want)
+		}
+	}
+}
+
 func TestManyLettersShareBatches(t *testing.T) {
 	t.Parallel()
 	f := startDeadLetters(t)

@@ -117,6 +117,22 @@ func TestQueueReplay(t *testing.T) {
 	wantJobs(jobs + "1:=d() ")
 }
 
+// Many clients decode snappy, the default of the client library, only with an extra package.
+func TestQueueReplayDoesNotCompress(t *testing.T) {
+	t.Parallel()
+	b := embedtest.StartBroker(t)
+	q := b.Command(queue.Command)
+	q.Output("create", "jobs", "-p2")
+	b.Produce(deadLetter("jobs", 7, strings.Repeat("compressible", 100)))
+	q.Prints("Replayed 1 job", "replay", "jobs")
+
+	fetches := b.Client(kgo.ConsumeTopics("jobs")).PollRecords(t.Context(), 1)
+	clitest.Check(t, fetches.Err())
+	if codec := fetches.Records()[0].Attrs.CompressionType(); codec != 0 {
+		t.Errorf("the job was written with codec %d", codec)
+	}
+}
+
 func TestQueueReplayOfAQueueMadeByHand(t *testing.T) {
 	t.Parallel()
 	b := embedtest.StartBroker(t)

@@ -163,7 +163,7 @@ func (q *Queue) writeSome(ctx context.Context, letters []sharepartition.DeadLett
 		mustCopy:   slices.Contains(source.Config().RetentionGroups(), q.key.Group),
 		delayed:    target.Topic.Config().Delivery.To != "",
 		timestamp:  w.config.Now().UnixMilli(),
-		maxBytes:   min(int(target.Topic.Config().MaxMessageBytes), maxBatchBytes),
+		maxBytes:   int(target.Topic.Config().MaxMessageBytes),
 		maxRecords: count(letters),
 	}
 	if plan.copy {

@@ -108,12 +108,14 @@ letters:
 			if record.missing != "" {
 				own = append(own, batch.RecordHeader{Key: headerUncopied, Value: []byte(record.missing)})
 			}
-			if batch.HeaderSize+builder.Size()+maxSize(record, own) > p.maxBytes {
-				if b.records > 0 {
-					break letters
-				}
-				// The record may have fitted into its own topic only because it was compressed.
-				builder.Reset(batch.Options{Codec: record.codec})
+			size := batch.HeaderSize + builder.Size() + maxSize(record, own)
+			if b.records > 0 && size > min(p.maxBytes, maxBatchBytes) {
+				break letters
+			}
+			if size > p.maxBytes && record.compressed {
+				// The record may have fitted into its own topic only because it was compressed. The readers of the
+				// dead letters may lack its codec, but every consumer reads gzip.
+				builder.Reset(batch.Options{Codec: batch.Gzip})
 			}
 			builder.Append(p.timestamp, record.key, record.value, own...)
 			b.note(offset, record)

@@ -126,6 +126,8 @@ func (o *Options) clientOptions() ([]kgo.Opt, error) {
 		kgo.DialTimeout(dialTimeout),
 		kgo.WithHooks(&o.dials, &o.unanswered),
 		kgo.DisableClientMetrics(),
+		// The library's default is snappy, which many consumers cannot decode. A command's own option overrides this.
+		kgo.ProducerBatchCompression(kgo.NoCompression()),
 	}
 	if target.Config.TLS != nil {
 		opts = append(opts, kgo.Dialer(target.Config.DialTLS(dialTimeout)))
