@@ -141,6 +141,9 @@ func (c *cluster) readKeys(ctx context.Context, n *node, p partition) (map[strin
 			return nil, err
 		}
 		got := &resp.Topics[0].Partitions[0]
+		if got.PreferredReadReplica >= 0 {
+			return nil, fmt.Errorf("offset %d is left to the leader, broker %d", next, got.PreferredReadReplica)
+		}
 		fetched, end := kgo.ProcessFetchPartition(kgo.ProcessFetchPartitionOpts{Offset: next, IsolationLevel: kgo.ReadCommitted()},
 			got, kgo.DefaultDecompressor(), nil)
 		if fetched.Err != nil {

@@ -1,12 +1,7 @@
 package fetch
 
 import (
-	"cmp"
-	"slices"
-
 	"github.com/twmb/franz-go/pkg/kerr"
-
-	"gregor/broker/internal/replication/isr"
 )
 
 // readForConsumer reads a partition up to the high watermark or the last stable offset of the local replica.
@@ -20,8 +15,8 @@ func (f *fetch) readForConsumer(p *partitionFetch) error {
 	if err := p.checkDivergence(); err != nil {
 		return err
 	}
-	if !p.diverging && f.rack != "" && p.leadership.IsLeader && p.leadership.Replicated() {
-		p.preferred, p.redirected = f.followerInRack(p)
+	if !p.diverging && f.rack != "" {
+		f.redirectToFollower(p)
 	}
 	if p.diverging || p.redirected {
 		p.readWatermarks()
@@ -60,32 +55,6 @@ func (f *fetch) checkReplica(p *partitionFetch) error {
 		return p.checkEpoch()
 	}
 	return p.checkLeader()
-}
-
-// followerInRack chooses as Kafka's RackAwareReplicaSelector does: unless the leader is in the consumer's rack, the
-// in-sync follower there that has the fetch offset and is furthest ahead. It reports false if the leader is to serve.
-func (f *fetch) followerInRack(p *partitionFetch) (id int32, found bool) {
-	if f.inRack(f.handler.brokers.Self) {
-		return 0, false
-	}
-	var candidates []isr.Follower
-	for _, r := range p.partition.Followers() {
-		if r.InSync && r.LogStart <= p.FetchOffset && p.FetchOffset <= r.End && f.inRack(r.ID) {
-			candidates = append(candidates, r)
-		}
-	}
-	if len(candidates) == 0 {
-		return 0, false
-	}
-	return slices.MaxFunc(candidates, func(a, b isr.Follower) int {
-		return cmp.Or(cmp.Compare(a.End, b.End), a.CaughtUp.Compare(b.CaughtUp), cmp.Compare(a.ID, b.ID))
-	}).ID, true
-}
-
-// inRack reports whether a broker is in the consumer's rack, and has a listener for it.
-func (f *fetch) inRack(id int32) bool {
-	node, ok := f.handler.brokers.Node(f.req.Conn, id)
-	return ok && node.Rack != nil && *node.Rack == f.rack
 }
 
 // noteConsumed accounts for records that go to a consumer.

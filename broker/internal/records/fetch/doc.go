@@ -7,7 +7,8 @@
 //   - When the responses in flight hold as many files open as they may, a response copies small ranges into memory
 //     and ends at the first large one.
 //   - A consumer reads up to the high watermark. From version 11 a follower serves it too, and the leader may send it
-//     to one in its rack (KIP-392). Only a leader tells it that an offset is out of range.
+//     to one in its rack (KIP-392). Only a leader tells it that an offset is out of range. A follower that cannot serve
+//     it sends it back (redirect.go).
 //   - A follower reads up to the log end. Its fetch offset is its claim to have all records below, which moves the high
 //     watermark. A claim counts once per request, and only if the follower's log agrees with the leader's.
 //   - A gregor follower that is still syncing names a separate offset to read from (protocol.ReadOffsetTag). Its wait
@@ -26,6 +27,6 @@
 //     detects diverging logs and names the current leader with an error (KIP-951), and version 13 names topics by id.
 //   - A session sets aside the partitions that have nothing to tell, and its requests skip them until they change.
 //
-// A fetch runs on its connection's goroutine. The package starts no goroutines. Its locks, repeats.mu,
+// A fetch runs on its connection's goroutine. The package starts no goroutines. Its locks, repeats.mu, visits.mu,
 // parkedFetches.mu and idlePartitions.mu, are leaves.
 package fetch

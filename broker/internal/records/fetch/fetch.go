@@ -36,7 +36,7 @@ type fetch struct {
 	idle     *idlePartitions   // nil without a session
 	sender   sender
 	req      api.Request // valid until the last Poll or Cancel
-	rack     string      // of a consumer that may be sent to a follower
+	rack     string      // of a consumer that can be sent to another replica
 	wake     func()
 	client   conversion.Client
 	done     <-chan struct{} // closed when the client hangs up or the broker stops
@@ -239,6 +239,7 @@ func (f *fetch) finish() *response {
 		if p.withheld != nil && f.isForOnePartition() {
 			p.fail(p.withheld)
 		}
+		f.redirectToLeader(p)
 		if p.errorCode != 0 && f.client.Version >= leaderHintVersion {
 			p.leader, p.hinted = hints.For(p.partition, p.errorCode)
 		}

@@ -73,6 +73,8 @@ type Handler struct {
 	parked       parkedFetches
 	repeats      repeats
 	refetches    refetches
+	redirects    visits // of consumers that this broker, as the leader, has sent to a follower
+	refusals     visits // of consumers that this broker, as a follower, has answered with an error
 	refetched    func(l *log.Log, offset int64, bytes int)
 	maxBytes     int32 // fetch.max.bytes
 	rackAware    bool
@@ -179,7 +181,7 @@ func (h *Handler) newFetch(r *kmsg.FetchRequest, req api.Request) (*fetch, error
 		maxBytes: int(min(r.MaxBytes, h.maxBytes)),
 		limit:    log.ToHighWatermark,
 	}
-	if h.rackAware && r.Version >= rackVersion {
+	if r.Version >= rackVersion {
 		f.rack = r.Rack
 	}
 	if f.metered && h.quotas.Any(quota.Consume) {
