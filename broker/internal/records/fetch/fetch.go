@@ -236,8 +236,8 @@ func (f *fetch) finish() *response {
 	hints := leaderhint.Hints{Brokers: f.handler.brokers, Conn: f.req.Conn}
 	for i := range f.parts {
 		p := f.parts[i]
-		if p.withheld != nil && f.isForOnePartition() {
-			p.fail(p.withheld)
+		if p.withheld != nil {
+			f.settleWithheld(p)
 		}
 		f.redirectToLeader(p)
 		if p.errorCode != 0 && f.client.Version >= leaderHintVersion {

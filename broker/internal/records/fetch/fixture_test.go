@@ -39,7 +39,8 @@ type leader struct {
 	fs      *faultfs.FS
 	handler *Handler
 	router  *api.Router
-	denied  string // the topic that nobody may read
+	health  isr.Health // of the followers
+	denied  string     // the topic that nobody may read
 	// visitsAll makes the broker read every partition for every request, and check all followers every time.
 	visitsAll bool
 
@@ -59,7 +60,7 @@ func newLeader(t *testing.T) *leader {
 	t.Cleanup(func() { dirs.Abandon() })
 	b.Manager = replica.NewManager(replica.NewCatalog(), current, slog.New(slog.DiscardHandler))
 	b.Connect(replica.Peers{
-		Health: func(int32) isr.Health { return isr.Healthy }, Propose: func(*replica.Partition) {}, Check: b.checkSoon,
+		Health: func(int32) isr.Health { return b.health }, Propose: func(*replica.Partition) {}, Check: b.checkSoon,
 	})
 	b.Observe(replica.Observer{ReplicaChanged: b.checkSoon})
 	must(t, b.Open(t.Context(), 0, dirs, nil, nil))
@@ -154,6 +155,8 @@ type client struct {
 	fetch   *fetch            // the last one
 	reply   wire.Reply
 	woken   atomic.Bool
+	// software is what it has called itself in ApiVersions.
+	software string
 }
 
 func (b *leader) newClient(version int16, replicaID int32) *client {
@@ -191,7 +194,8 @@ func (c *client) send(wait time.Duration) *client {
 	b, r := c.broker, c.request
 	r.MaxWaitMillis = int32(wait.Milliseconds())
 	c.request.Topics, c.request.ForgottenTopics = nil, nil
-	parsed := &wire.Request{Version: r.Version, Body: &r, Conn: new(wire.ConnInfo), Wake: func() { c.woken.Store(true) }}
+	conn := &wire.ConnInfo{SoftwareName: c.software}
+	parsed := &wire.Request{Version: r.Version, Body: &r, Conn: conn, Wake: func() { c.woken.Store(true) }}
 	var err error
 	c.fetch, err = b.handler.newFetch(&r, b.router.Identify(parsed))
 	must(b.t, err)

@@ -27,6 +27,10 @@ func (f *fetch) redirectToFollower(p *partitionFetch) {
 	if !found {
 		return
 	}
+	// The follower would report its high watermark as the end.
+	if p.endIsUnconfirmed(p.partition.Log.HighWatermark()) {
+		return
+	}
 	// A consumer that returns with the same offset got nothing from the follower, and would only go back and forth.
 	if _, returned := f.handler.redirects.note(f.visitOf(p), f.arrived); returned {
 		return

@@ -128,6 +128,19 @@ func TestFollowerKeepsErrorsThatRedirectCannotCure(t *testing.T) {
 	want("no leader", rackFetch(b, "rack0", 0), kerr.NotLeaderForPartition)
 }
 
+// A follower would report its high watermark as the end, although the last leader may have acknowledged more.
+func TestNewLeaderKeepsConsumerUntilItIsSureOfItsEnd(t *testing.T) {
+	b := brokertest.StartReplicated(t, broker.Config{}, "replica.selector.class", rackAwareSelector)
+	b.Write("a", "b")
+	b.Commit(1)
+	b.Elect(1, 2, 0, 1, 2)
+	b.Elect(0, 3, 0, 1, 2)
+	b.Claim(2, 1)
+	wantRecords(t, fetched(b.Call(12, rackFetch(b, "rack1", 0))), "a", 1)
+	b.Commit(2)
+	wantRedirect(t, fetched(b.Call(12, rackFetch(b, "rack1", 1))), 1)
+}
+
 // The follower may be in sync and still be unable to read the offset, for example from a damaged segment.
 func TestLeaderServesConsumerThatFollowerHasReturned(t *testing.T) {
 	b := brokertest.StartReplicated(t, broker.Config{}, "replica.selector.class", rackAwareSelector)

@@ -184,6 +184,10 @@ func (l *Leader) needsSlow(c Conditions) bool {
 	return sound < max(2, c.MinISR)
 }
 
+// CanCommit reports whether enough members of the ISR work for the high watermark to move. Without a controller, the
+// ISR keeps members that are gone.
+func (l *Leader) CanCommit(c Conditions) bool { return l.storing(c) >= c.MinISR }
+
 // storing counts the members of the ISR that can confirm records.
 func (l *Leader) storing(c Conditions) int {
 	count := 1

@@ -114,6 +114,13 @@ func (p *Partition) FollowedSince(t time.Time) bool {
 	return p.followers == nil || p.followers.FollowedSince(t)
 }
 
+// CanCommit is isr.Leader.CanCommit. It is true on a broker that leads no followers.
+func (p *Partition) CanCommit() bool {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	return p.followers == nil || p.followers.CanCommit(p.conditions())
+}
+
 // EpochStart returns the end of the log when this broker became the leader of a replicated partition, otherwise 0.
 func (p *Partition) EpochStart() int64 {
 	p.mu.Lock()
