@@ -110,9 +110,18 @@ unit: ## Run the unit tests
 unit-short:
 	go test -short $(TESTFLAGS) ./...
 
-simulation: ## Run a cluster through faults on virtual time; TEST_SEED=100 TEST_SEEDS=50 runs other seeds
-	go test $(TESTFLAGS) -v -timeout 3h -tags invariants,simulation -ldflags=-checklinkname=0 \
-		./broker/internal/testkit/simulation $(SIMULATION)
+# With TEST_SEEDS or TEST_DURATION, the test binary starts a process for each seed. It then runs without go test, so that
+# its summary is the last line.
+SIMULATION_TEST = go test $(TESTFLAGS) -tags invariants,simulation -ldflags=-checklinkname=0
+simulation: ## Run clusters through faults on virtual time; TEST_SEED=100 TEST_DURATION=10m runs new seeds on all cores
+ifeq ($(TEST_SEEDS)$(TEST_DURATION),)
+	$(SIMULATION_TEST) -v -timeout 3h ./broker/internal/testkit/simulation $(SIMULATION)
+else
+	@dir=$$(mktemp -d) && trap 'rm -rf "$$dir"' EXIT && trap : INT TERM && \
+	$(SIMULATION_TEST) -c -o "$$dir/simulation" ./broker/internal/testkit/simulation && \
+	"$$dir/simulation" -first-seed $(or $(TEST_SEED),0) -seeds $(or $(TEST_SEEDS),0) \
+		-duration $(or $(TEST_DURATION),0) $(SIMULATION)
+endif
 
 e2e: ## Test the real binary with a Go client, kill -9 included, and the commands in the README
 	go -C compat test -vet=off -count=1 -timeout 10m $(SHOW_SKIPS) $(addprefix ./,$(E2E))

@@ -13,6 +13,7 @@
 //	virtualtime  lets the clock of testing/synctest advance while goroutines wait for a mutex
 //	simnet       is a network with cuts and a name server in memory, for virtual time
 //	simulation   runs a cluster through seeded faults on virtual time, and checks its records and availability
+//	             simulation/campaign runs its seeds on all cores, each in a process of its own
 //
 // Support for the tests of a single area stays there, as quorum/quorumtest does.
 //

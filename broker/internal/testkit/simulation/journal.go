@@ -3,14 +3,18 @@ package simulation
 import (
 	"bytes"
 	"fmt"
+	"io"
 	"log/slog"
 	"sync"
 	"time"
+
+	"gregor/broker/internal/testkit/simulation/campaign"
 )
 
 // journal is the log of all brokers and of the run itself, with the virtual time since the run began.
 type journal struct {
 	began time.Time
+	file  io.Writer // gets a copy, or is nil
 
 	mu     sync.Mutex
 	text   bytes.Buffer
@@ -24,8 +28,14 @@ func (j *journal) Write(line []byte) (int, error) {
 	if j.closed {
 		return len(line), nil
 	}
-	fmt.Fprintf(&j.text, "%9.3f ", time.Since(j.began).Seconds())
-	return j.text.Write(line)
+	start := j.text.Len()
+	fmt.Fprintf(&j.text, "%9.3f %s", time.Since(j.began).Seconds(), line)
+	if j.file != nil {
+		if _, err := j.file.Write(j.text.Bytes()[start:]); err != nil {
+			return 0, err
+		}
+	}
+	return len(line), nil
 }
 
 // close drops all further lines.
@@ -35,7 +45,9 @@ func (j *journal) close() {
 	j.closed = true
 }
 
-func (j *journal) printf(format string, args ...any) { fmt.Fprintf(j, "=== "+format+"\n", args...) }
+func (j *journal) printf(format string, args ...any) {
+	fmt.Fprintf(j, campaign.EventMark+format+"\n", args...)
+}
 
 func (j *journal) logger(host string) *slog.Logger {
 	withoutTime := func(_ []string, a slog.Attr) slog.Attr {

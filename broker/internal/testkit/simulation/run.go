@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"io"
 	"math/rand/v2"
 	"slices"
 	"sync"
@@ -48,6 +49,8 @@ type Options struct {
 	Move string
 	// Settings override those of every broker.
 	Settings map[string]string
+	// Log, if set, gets each line of Result.Log at once, so that a panic leaves them behind.
+	Log io.Writer
 	// Hook, if set, can replace the parts of every broker, as described in package testhook.
 	Hook func(pointer any)
 }
@@ -158,7 +161,8 @@ func (w *world) runFaults(nodes int, schedule []fault) Result {
 }
 
 func newWorld(o Options) *world {
-	w := &world{options: o, random: rand.New(rand.NewPCG(o.Seed, 0)), journal: &journal{began: time.Now()}}
+	w := &world{options: o, random: rand.New(rand.NewPCG(o.Seed, 0))}
+	w.journal = &journal{began: time.Now(), file: o.Log}
 	w.ctx, w.fail = context.WithCancelCause(context.Background())
 	w.network = simnet.New(o.Seed)
 	w.clients = w.network.Boot(clientHost)

@@ -6,13 +6,13 @@ import (
 	"flag"
 	"fmt"
 	"os"
-	"path/filepath"
 	"runtime/debug"
 	"slices"
 	"strings"
 	"testing"
 	"time"
 
+	"gregor/broker/internal/testkit/simulation/campaign"
 	"gregor/broker/internal/testkit/virtualtime"
 	"gregor/internal/testkit/seedtest"
 )
@@ -20,36 +20,35 @@ import (
 var (
 	faults    = flag.String("faults", "", "the faults of each run, separated by commas; all by default")
 	maxFaults = flag.Int("max-faults", 0, "end each run of TestClusterSurvivesFaults after that many faults")
-	logDir    = flag.String("logs", "", "a directory that gets the whole log of each run that fails")
+	logDir    = flag.String("logs", "", "a directory that gets the whole log of each seed")
 )
 
 // simulate does one run in a bubble of its own.
 func simulate(t *testing.T, run func(Options) Result, o Options) (result Result) {
 	defer debug.SetGCPercent(debug.SetGCPercent(800))
-	o.Dir = memoryDir(t)
+	dir, err := makeScratchDir()
+	if err != nil {
+		t.Fatal(err)
+	}
+	t.Cleanup(func() { os.RemoveAll(dir) })
+	o.Dir = dir
+	if *logDir != "" {
+		log, err := os.Create(campaign.LogFile(*logDir, o.Seed))
+		if err != nil {
+			t.Fatal(err)
+		}
+		defer log.Close()
+		o.Log = log
+	}
 	virtualtime.Test(t, func(*testing.T) { result = run(o) })
 	return result
 }
 
-// memoryDir returns a directory in which the syncs of the quorum take no real time, if the system has one.
-func memoryDir(t *testing.T) string {
-	dir, err := os.MkdirTemp("/dev/shm", "gregor-simulation-")
-	if err != nil {
-		return t.TempDir()
-	}
-	t.Cleanup(func() { os.RemoveAll(dir) })
-	return dir
-}
-
 func report(t *testing.T, seed uint64, result Result) {
 	t.Helper()
-	if *logDir != "" {
-		name := filepath.Join(*logDir, fmt.Sprint("seed-", seed, ".log"))
-		if err := os.WriteFile(name, []byte(result.Log), 0o600); err != nil {
-			t.Error(err)
-		}
-	} else {
+	if *logDir == "" {
 		lines := strings.Split(result.Log, "\n")
+		t.Logf("the events:\n%s", campaign.Events(result.Log))
 		t.Logf("the end of the log:\n%s", strings.Join(lines[max(0, len(lines)-200):], "\n"))
 	}
 	t.Errorf("seed %d after %v: %v", seed, result.Lifetime, result.Violation)
