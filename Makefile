@@ -6,7 +6,7 @@ STATICCHECK = honnef.co/go/tools/cmd/staticcheck@v0.8.2
 APIDIFF = golang.org/x/exp/cmd/apidiff@v0.0.0-20261121134650-e1094eeca1b5
 # The modules that have importable packages. A module's directory is its path without the leading "gregor".
 API_MODULES = gregor gregor/compat gregor/compat/bench
-API_RELEASES = 4f2363c 739ad72 1bcb46a5 2426d46f 6ffadfe5 ff6d3a52
+API_RELEASES = 4f2363c 739ad72 1bcb46a5 2426d46f 6ffadfe5 ff6d3a52 27079c98
 # The packages of compat that need nothing but Go.
 E2E = faults/crash product/manual product/openapi
 FUZZTIME ?= 10s

@@ -49,7 +49,7 @@ func TestLifeOfAnInstallation(t *testing.T) {
 	long.Only(t)
 	// These fetch what they need, which the test cannot do in its own network.
 	machine.Require(t)
-	release.Build(t, releaseBefore)
+	release.Build(t, release06)
 	if !isolate(t) {
 		return
 	}
@@ -57,7 +57,7 @@ func TestLifeOfAnInstallation(t *testing.T) {
 	l.applySecrets("first")
 	l.addSharedFolder("backup")
 	l.correctTheFirstInstallation()
-	l.upgradeFromTheLastRelease()
+	l.upgradeFromRelease06()
 	l.mistypeASetting()
 	l.loseAMachine()
 	l.scale()
@@ -126,11 +126,11 @@ func (l *life) correctTheFirstInstallation() {
 	l.load = l.startLoad(l.connection(service+":9092", true), 1000)
 }
 
-// upgradeFromTheLastRelease first goes back to that release's chart.
-func (l *life) upgradeFromTheLastRelease() {
+// upgradeFromRelease06 first goes back to that release's chart.
+func (l *life) upgradeFromRelease06() {
 	const chart = "cmd/gregor/packaging/kubernetes/chart"
 	dir := l.t.TempDir()
-	shell(l.t, `git -C "$1" archive "$2" "$3" | tar -x -C "$4"`, filepath.Dir(harness.CompatDir(l.t)), releaseBefore, chart, dir)
+	shell(l.t, `git -C "$1" archive "$2" "$3" | tar -x -C "$4"`, filepath.Dir(harness.CompatDir(l.t)), release06, chart, dir)
 	if out, err := l.helm("upgrade", "gregor", filepath.Join(dir, chart), "--set-string", "image.tag=0.6"); err != nil {
 		l.t.Fatalf("%v: %s", err, out)
 	}

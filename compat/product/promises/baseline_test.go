@@ -5,6 +5,7 @@ import (
 	"flag"
 	"os"
 	"path/filepath"
+	"slices"
 	"strings"
 	"testing"
 	"time"
@@ -16,13 +17,20 @@ var baseline = flag.String("baseline", "", "source directory of the baseline: re
 
 // The releases whose public interface is recorded in testdata/api.
 const (
-	firstRelease  = "4f2363c"
-	secondRelease = "739ad72"
-	thirdRelease  = "1bcb46a5"
-	fourthRelease = "2426d46f"
-	fifthRelease  = "6ffadfe5"
-	sixthRelease  = "ff6d3a52"
+	firstRelease   = "4f2363c"
+	secondRelease  = "739ad72"
+	thirdRelease   = "1bcb46a5"
+	fourthRelease  = "2426d46f"
+	fifthRelease   = "6ffadfe5"
+	sixthRelease   = "ff6d3a52"
+	seventhRelease = "27079c98"
 )
+
+// releasesFrom returns a release and all later ones.
+func releasesFrom(oldest string) []string {
+	all := []string{firstRelease, secondRelease, thirdRelease, fourthRelease, fifthRelease, sixthRelease, seventhRelease}
+	return all[slices.Index(all, oldest):]
+}
 
 // recordedRelease returns the commit that is being recorded, after which record.sh names its source directory.
 func recordedRelease() string { return filepath.Base(*baseline) }

@@ -49,7 +49,7 @@ func TestClusterMetrics(t *testing.T) {
 		return !slices.ContainsFunc([]string{"group_lag_seconds", "replica_lag_seconds", "quorum_member_lag"},
 			func(name string) bool { return len(metrics["gregor_"+name]) == 0 })
 	})
-	metrics.requireBaseline(t, "cluster-metrics.txt", secondRelease, thirdRelease, fourthRelease, fifthRelease, sixthRelease)
+	metrics.requireBaseline(t, "cluster-metrics.txt", secondRelease)
 }
 
 func metricsInSource(t *testing.T) names {

@@ -49,10 +49,10 @@ func (n names) add(name string, properties ...string) {
 }
 
 // requireBaseline fails for each name or property that a release has recorded in the file and n lacks. Additions are
-// compatible.
-func (n names) requireBaseline(t *testing.T, file string, releases ...string) {
+// compatible. oldest is the first release that has the file.
+func (n names) requireBaseline(t *testing.T, file, oldest string) {
 	t.Helper()
-	for _, release := range releases {
+	for _, release := range releasesFrom(oldest) {
 		path := testdata("api", release, file)
 		if recording(t) {
 			if release == recordedRelease() {
@@ -100,7 +100,7 @@ func TestCommandsAndFlags(t *testing.T) {
 			}
 		}
 	}
-	commands.requireBaseline(t, "commands.txt", firstRelease, secondRelease, thirdRelease, fourthRelease, fifthRelease, sixthRelease)
+	commands.requireBaseline(t, "commands.txt", firstRelease)
 }
 
 // addUnlisted adds a command that the help does not list, if it exists. For an unknown one, --help describes the
@@ -164,7 +164,7 @@ func TestSettings(t *testing.T) {
 			settings.add(name, "honoured", "default="+fallback)
 		}
 	}
-	settings.requireBaseline(t, "settings.txt", firstRelease, secondRelease, thirdRelease, fourthRelease, fifthRelease, sixthRelease)
+	settings.requireBaseline(t, "settings.txt", firstRelease)
 }
 
 func TestMetricsAndRoutes(t *testing.T) {
@@ -184,7 +184,7 @@ func TestMetricsAndRoutes(t *testing.T) {
 	}
 	request(http.MethodGet)
 	request(http.MethodHead)
-	if routes.requireBaseline(t, "routes.txt", firstRelease, secondRelease, thirdRelease, fourthRelease, fifthRelease, sixthRelease); t.Failed() {
+	if routes.requireBaseline(t, "routes.txt", firstRelease); t.Failed() {
 		return
 	}
 
@@ -201,7 +201,7 @@ func TestMetricsAndRoutes(t *testing.T) {
 		metrics = metricNames(request(http.MethodGet))
 		return metrics["gregor_client_*"] != nil && metrics["gregor_connections_closed_total"] != nil
 	})
-	metrics.requireBaseline(t, "metrics.txt", firstRelease, secondRelease, thirdRelease, fourthRelease, fifthRelease, sixthRelease)
+	metrics.requireBaseline(t, "metrics.txt", firstRelease)
 }
 
 // metricNames returns the metrics of a scrape with their label names. Most go_ and process_ metrics depend on the Go

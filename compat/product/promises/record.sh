@@ -14,6 +14,7 @@ trap 'rm -rf "$scratch"' EXIT
 baseline=$scratch/$1 # the tests and the Makefile take the release from this name
 mkdir "$baseline"
 git archive "$1" | tar -x -C "$baseline"
+mkdir -p "testdata/api/$1"
 # These are the Makefile's flags. -trimpath keeps this machine's paths out of the files.
 export GOFLAGS="-trimpath -buildvcs=false -gcflags=all=-dwarf=false" CGO_ENABLED=0
 

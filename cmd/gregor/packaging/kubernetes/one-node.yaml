@@ -83,7 +83,7 @@ metadata:
     app.kubernetes.io/name: gregor
   annotations:
     gregor/chart: "gregor"
-    checksum/pod: "daf7e5b19a42a0a10748f13669f91b706baf5be41c16284ce1ea3a0c463933e4"
+    checksum/pod: "7423ae314c0fd9031317542837cabac75fead71e7e5b3a545996e24d3035d79a"
 spec:
   replicas: 1
   serviceName: gregor
@@ -173,7 +173,7 @@ spec:
           type: RuntimeDefault
       containers:
         - name: gregor
-          image: "gregor:0.7.0-dev"
+          image: "gregor:0.8.0-dev"
           imagePullPolicy: IfNotPresent
           securityContext:
             allowPrivilegeEscalation: false

@@ -117,7 +117,7 @@ metadata:
     app.kubernetes.io/name: gregor
   annotations:
     gregor/chart: "gregor"
-    checksum/pod: "2d14c43c968416333430acc73c0a1faf0cf741938477006c56ef670fcb8e6e45"
+    checksum/pod: "ecb7d5e697adc2c588221f9d3b64fcff0d7b899bb1c12ba80a183e3e0631d671"
 spec:
   replicas: 3
   serviceName: gregor
@@ -231,7 +231,7 @@ spec:
           whenUnsatisfiable: ScheduleAnyway
       containers:
         - name: gregor
-          image: "gregor:0.7.0-dev"
+          image: "gregor:0.8.0-dev"
           imagePullPolicy: IfNotPresent
           securityContext:
             allowPrivilegeEscalation: false
