@@ -55,7 +55,7 @@ func (c *cluster) startReaders(seed uint64, pace time.Duration) (readers *reader
 	c.t.Helper()
 	o := readertest.Options{
 		Seed: seed, Pace: pace, Timeout: requestTimeout, Replicas: replicationFactor, Tiered: c.config.bucket != "",
-		Servers: c.seeds, Dial: c.dial,
+		Racks: []string{rack(1), rack(3)}, Servers: c.seeds, Dial: c.dial,
 	}
 	c.await("the topics of the readers", func(context.Context) (err error) {
 		readers, err = readertest.Start(c.t.Context(), o)

@@ -6,6 +6,8 @@
 //
 //   - Fetchers change their habits every few requests: the version, one partition or several, a session or none, the
 //     limits and the wait, the isolation level, the leader or a follower, the tail of the log or its start.
+//   - Readers with a rack go to the follower that the leader names, stay there after an error, and now and then fall
+//     behind its log start.
 //   - One poller for each node asks for Metadata, offsets, epochs and committed offsets, whether the node leads or not.
 //     It waits at the door of a node that is down, and so is among its first clients.
 //

@@ -38,6 +38,8 @@ type Options struct {
 	Replicas int16
 	// Tiered requires a cluster with a remote store. Without it, the topic Tiered is an ordinary one.
 	Tiered bool
+	// Racks has the rack of each reader that asks to be sent to a follower. The nodes need a replica selector for that.
+	Racks []string
 	// Servers returns the addresses of the current nodes, also of those that are down. Any goroutine may call it.
 	Servers func() []string
 	Dial    func(ctx context.Context, network, address string) (net.Conn, error)
@@ -103,6 +105,10 @@ func Start(ctx context.Context, o Options) (*Load, error) {
 	for i := range uint64(fetchers) {
 		f := &fetcher{client: l.newClient(10 + i), lagging: i%2 == 1, positions: map[partition]*position{}}
 		l.running.Go(f.run)
+	}
+	for i, rack := range o.Racks {
+		f := &fetcher{client: l.newClient(30 + uint64(i)), positions: map[partition]*position{}}
+		l.running.Go((&rackReader{fetcher: f, rack: rack}).run)
 	}
 	l.running.Go(l.keepPollers)
 	return l, nil

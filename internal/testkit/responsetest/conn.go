@@ -22,8 +22,9 @@ type conn struct {
 	node    int32
 
 	// The checker's lock guards these.
-	loggedIn bool
-	session  fetchSession
+	loggedIn  bool
+	session   fetchSession
+	errorRuns map[*partition]errorRun
 
 	mu                  sync.Mutex // taken before the checker's
 	requests, responses frames
@@ -32,7 +33,9 @@ type conn struct {
 
 // Watch returns a connection to a node whose responses are checked. It must be without TLS.
 func (c *Checker) Watch(to net.Conn, node int32) net.Conn {
-	return &conn{Conn: to, checker: c, node: node, inFlight: map[int32]*exchange{}}
+	return &conn{
+		Conn: to, checker: c, node: node, errorRuns: map[*partition]errorRun{}, inFlight: map[int32]*exchange{},
+	}
 }
 
 func (c *conn) Write(p []byte) (int, error) {

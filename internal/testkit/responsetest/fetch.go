@@ -108,6 +108,7 @@ func (c *Checker) checkFetch(x *exchange, resp *kmsg.FetchResponse) {
 
 func (c *Checker) checkFetched(f *fetched) {
 	c.checkRefusal(f)
+	c.checkFollowerError(f)
 	switch f.got.ErrorCode {
 	case 0:
 		redirected := f.got.PreferredReadReplica != none || f.got.DivergingEpoch.EndOffset != none

@@ -33,6 +33,8 @@ type partition struct {
 	ends         [2]rising // by isolation level
 	epoch        rising    // the leader epoch in Metadata
 	leader       int32     // of the latest epoch
+	// leaderAnswers has, for each error code and for 0, when the last fetch was sent that a leader answered with it.
+	leaderAnswers map[int16]time.Time
 	// transactional is set once a client has sent a transactional batch, which may hold back the stable end.
 	transactional bool
 	trimmed       bool // ListOffsets has given a start above 0
@@ -47,7 +49,7 @@ type partition struct {
 
 func newPartition(topic string, index int32, compacted bool) *partition {
 	return &partition{
-		name: fmt.Sprint(topic, "-", index), compacted: compacted, leader: none,
+		name: fmt.Sprint(topic, "-", index), compacted: compacted, leader: none, leaderAnswers: map[int16]time.Time{},
 		keys: map[string]*lastWrite{}, nodes: map[int32]*replica{}, commits: map[string]*commits{},
 	}
 }

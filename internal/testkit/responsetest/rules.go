@@ -29,6 +29,8 @@ const (
 	KnownError Rule = "passing trouble has an error code that Java retries"
 	// KafkaJS discards the whole response, and rejoins its group.
 	LeaderServes Rule = "a broker that Metadata names as leader does not answer NOT_LEADER for long"
+	// franz-go, kafka-python and older versions of librdkafka and Java stay with the follower for minutes.
+	FollowerServes Rule = "a follower gives no error for long that the leader would not give"
 )
 
 // The rules of ListOffsets, OffsetForLeaderEpoch and OffsetFetch.

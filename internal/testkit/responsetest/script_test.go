@@ -158,11 +158,13 @@ type read struct {
 	cut              int // bytes that are missing at the end
 	aborted          []kmsg.FetchResponseTopicPartitionAbortedTransaction
 	err              *kerr.Error
+	rack             string
 }
 
 func (s *script) fetchRequest(r read, partitions ...int32) *kmsg.FetchRequest {
 	req := kmsg.NewPtrFetchRequest()
 	req.Version, req.SessionEpoch, req.Topics = 13, -1, []kmsg.FetchRequestTopic{{TopicID: s.id}}
+	req.Rack = r.rack
 	if r.stable > 0 {
 		req.IsolationLevel = readCommitted
 	}
