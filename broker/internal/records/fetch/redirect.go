@@ -74,10 +74,11 @@ func (f *fetch) redirectToLeader(p *partitionFetch) {
 		return
 	}
 	// A consumer that sends no epoch may take this broker for the leader, and only an error makes it refresh its
-	// metadata. So it gets the error and the redirect in turns.
+	// metadata. So it gets an error and the redirect in turns.
 	if p.errorCode != 0 && p.CurrentLeaderEpoch == replica.NoEpoch {
 		at := f.visitOf(p)
 		if _, repeated := f.handler.refusals.note(at, f.arrived); !repeated {
+			p.fail(kerr.NotLeaderForPartition) // the real error may be one that reaches the application
 			return
 		}
 		f.handler.refusals.forget(at)

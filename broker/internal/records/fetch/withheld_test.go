@@ -53,7 +53,7 @@ func TestReaderIsToldThatTheEndCannotBeConfirmed(t *testing.T) {
 		partitions     int32
 		waiting, later error
 	}{
-		{name: "several partitions", software: librdkafka, inSync: []int32{0}, partitions: 2, later: kerr.NotEnoughReplicas},
+		{name: "two partitions", software: librdkafka, inSync: []int32{0}, partitions: 2, later: kerr.NotEnoughReplicas},
 		{
 			name: "one partition", software: librdkafka, inSync: []int32{0}, partitions: 1,
 			waiting: kerr.NotLeaderForPartition, later: kerr.NotEnoughReplicas,

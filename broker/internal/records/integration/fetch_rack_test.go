@@ -2,6 +2,8 @@ package integration_test
 
 import (
 	"context"
+	"os"
+	"path/filepath"
 	"testing"
 
 	"github.com/twmb/franz-go/pkg/kerr"
@@ -86,6 +88,10 @@ func TestFollowerReturnsConsumerToLeader(t *testing.T) {
 				Partitions: map[int32]replica.PartitionUpdate{0: {Partition: moved}},
 			})
 			return rackFetch(b, "rack0", 0)
+		},
+		"shortened segment": func(t *testing.T, b *brokertest.Replicated) *kmsg.FetchRequest {
+			brokertest.Must(t, os.Truncate(filepath.Join(b.Partition().Log.Dir(), "00000000000000000000.log"), 0))
+			return rackFetch(b, "rack0", 1)
 		},
 		"closed log": func(t *testing.T, b *brokertest.Replicated) *kmsg.FetchRequest {
 			brokertest.Must(t, b.Partition().Log.Close())
