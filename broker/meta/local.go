@@ -6,6 +6,7 @@ import (
 	"errors"
 	"fmt"
 	"io/fs"
+	"path/filepath"
 	"sort"
 	"sync"
 	"time"
@@ -15,6 +16,7 @@ import (
 
 	"gregor/broker/internal/core/boltfile"
 	"gregor/internal/files/osfile"
+	"gregor/internal/files/spare"
 )
 
 // Local is a Tree in one file. It has one user: the process that opened it.
@@ -190,6 +192,16 @@ func (l *Local) Multi(ctx context.Context, ops ...Op) error {
 	}
 	l.write.Lock()
 	defer l.write.Unlock()
+	// Deleting a topic and lowering its retention begin here, and a copy-on-write file system needs room for both.
+	err := spare.Use(filepath.Dir(l.path), func() error { return l.multi(ops) })
+	if osfile.NoSpace(err) && l.failed == nil {
+		return fmt.Errorf("%w; free a few megabytes on that disk or make it larger, and try again", err)
+	}
+	return err
+}
+
+// multi is one attempt of Multi. The caller holds write.
+func (l *Local) multi(ops []Op) error {
 	if l.failed != nil {
 		return l.failed
 	}

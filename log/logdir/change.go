@@ -8,6 +8,7 @@ import (
 	"path/filepath"
 
 	"gregor/internal/files/atomicfile"
+	"gregor/internal/files/spare"
 	"gregor/log/commit"
 	"gregor/log/internal/commitlog"
 	"gregor/log/vfs"
@@ -226,7 +227,7 @@ func (d *Dir) Delete(tps ...TopicPartition) error {
 	var shared []*commitlog.Partition
 	for _, tp := range tps {
 		path := filepath.Join(d.opts.Dir, deletedName(tp))
-		if err := d.retire(tp, path); err != nil {
+		if err := spare.Use(d.Path(), func() error { return d.retire(tp, path) }); err != nil {
 			errs = append(errs, err)
 			continue
 		}

@@ -4,6 +4,8 @@ import (
 	"maps"
 	"slices"
 	"sync"
+
+	"gregor/internal/files/spare"
 )
 
 // CheckpointStartsOf is CheckpointStarts for some partitions, and does not visit the others. Concurrent calls share a
@@ -14,7 +16,7 @@ func (s *Set) CheckpointStartsOf(tps ...TopicPartition) error {
 			return err
 		}
 		defer d.end()
-		err := d.checkpointStartsOf(tps)
+		err := spare.Use(d.Path(), func() error { return d.checkpointStartsOf(tps) })
 		if err != nil {
 			d.Touch() // the periodic checkpoint tries again, and reports a failure that stays
 		}

@@ -15,7 +15,7 @@ func mayImport() map[string][]string {
 
 		"internal":          {},
 		"internal/limits":   {},
-		"internal/files":    {"internal/files/atomicfile", "log/vfs"},
+		"internal/files":    {"internal/files/atomicfile", "internal/files/osfile", "log/vfs"},
 		"internal/logapi":   {"log/batch", "log/vfs"},
 		"internal/problem":  {"internal/problem"},
 		"internal/protocol": {"internal/admin/placement", "internal/problem"},
@@ -32,7 +32,7 @@ func mayImport() map[string][]string {
 		brokerAreas:              {"broker/", "wire", "log", "internal"},
 		brokerAreas + "/testkit": {"broker", "wire", "log", "internal"},
 		// The public packages see neither sockets nor files, except the two that read Kafka's directories.
-		"broker/": {"broker/", "internal/files/osfile", "internal/files/textfile", "internal/limits",
+		"broker/": {"broker/", "internal/files/osfile", "internal/files/spare", "internal/files/textfile", "internal/limits",
 			"internal/login/lockout", "internal/protocol/voters"},
 		"broker/kraft": {"broker/", "internal/files", "log/batch", "log/vfs"},
 		"broker/adopt": {"broker/", "log", "internal/admin", "internal/files", "internal/logapi"},

@@ -15,6 +15,7 @@ import (
 
 	"gregor/broker/internal/core/boltfile"
 	"gregor/broker/meta"
+	"gregor/internal/files/spare"
 )
 
 // Keys of the stable store.
@@ -107,6 +108,11 @@ func (db *database) err() error {
 
 // change stores the pending term, and then runs f. Any error but a full disk is final. The caller holds db.write.
 func (db *database) change(f func() error) error {
+	// The entry may be the one that deletes a topic or lowers its retention.
+	return spare.Use(filepath.Dir(db.path), func() error { return db.tryChange(f) })
+}
+
+func (db *database) tryChange(f func() error) error {
 	if err := db.err(); err != nil {
 		return err
 	}

@@ -17,7 +17,7 @@ func (m *Manager) Reclaim(ctx context.Context, partitions []*replica.Partition) 
 			if start := p.Log.StartOffset(); start == p.Log.EndOffset() {
 				limits = log.Retention{Ms: -1, Bytes: 0}.Keeping(start, log.KeepUnlimited)
 			}
-			found, err := p.Log.Retain(ctx, limits)
+			found, err := retainLog(ctx, p, limits)
 			m.retentionFailed(failures, p, err)
 			if found {
 				due = append(due, expiry{partition: p, due: true})

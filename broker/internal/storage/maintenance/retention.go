@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"context"
 	"fmt"
+	"path/filepath"
 	"strings"
 	"time"
 
@@ -12,6 +13,7 @@ import (
 	"gregor/broker/internal/core/setting"
 	"gregor/broker/internal/replication/replica"
 	"gregor/internal/files/osfile"
+	"gregor/internal/files/spare"
 	"gregor/internal/limits/backoff"
 	"gregor/internal/problem"
 	"gregor/log"
@@ -285,7 +287,7 @@ func advanceStart(ctx context.Context, p *replica.Partition, limits log.Retentio
 	}
 	apply := func(key string, limit log.Retention) error {
 		before := p.Log.StartOffset()
-		due, err := p.Log.Retain(ctx, limit)
+		due, err := retainLog(ctx, p, limit)
 		e.due = e.due || due
 		if p.Log.StartOffset() > before {
 			p.Log.WakeAll() // fetch sessions pass the new start on
@@ -304,12 +306,23 @@ func advanceStart(ctx context.Context, p *replica.Partition, limits log.Retentio
 	return e, err
 }
 
+// retainLog is Log.Retain that can close the active segment on a full disk too.
+func retainLog(ctx context.Context, p *replica.Partition, limits log.Retention) (due bool, err error) {
+	err = spare.Use(logDirOf(p), func() (err error) {
+		due, err = p.Log.Retain(ctx, limits)
+		return err
+	})
+	return due, err
+}
+
+func logDirOf(p *replica.Partition) string { return filepath.Dir(p.Log.Dir()) }
+
 // deleteSegments deletes the segments below the log start and logs what went.
 func (m *Manager) deleteSegments(e expiry) (Deletion, error) {
 	p := e.partition
 	start := p.Log.StartOffset()
 	segments, bytes := p.Log.SizeBelow(start)
-	err := p.Log.DeleteBelowStart()
+	err := spare.Use(logDirOf(p), p.Log.DeleteBelowStart)
 	// A segment that is still being synced stays until the next check.
 	segmentsLeft, bytesLeft := p.Log.SizeBelow(start)
 	d := Deletion{Segments: max(segments-segmentsLeft, 0), Bytes: max(bytes-bytesLeft, 0)}
@@ -373,5 +386,8 @@ func (m *Manager) sweep(ctx context.Context) (next time.Time) {
 		failure = cmp.Or(failure, p.Log.SweepError())
 	})
 	m.sweeping.Report(failure)
+	for _, dir := range m.settings().LogDirs {
+		spare.Keep(dir) // after a start, and to replace what deleting has used
+	}
 	return next
 }
