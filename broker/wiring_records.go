@@ -16,6 +16,7 @@ import (
 	"gregor/broker/internal/records/unfinished"
 	"gregor/broker/internal/records/workspace"
 	"gregor/broker/internal/replication/logend"
+	"gregor/broker/internal/replication/replica"
 	"gregor/broker/internal/replication/transfer"
 )
 
@@ -91,7 +92,11 @@ func (b *instance) serveFetch(s *services) {
 // serveLogOffsets serves the requests about offsets, two of which also carry questions between brokers.
 func (b *instance) serveLogOffsets(s *services) {
 	catalog := b.replicas.Catalog()
-	handler := logoffsets.New(catalog, b.store.Dirs, b.maintenance.CheckRetentionOf, b.logger)
+	trimmed := func(t *replica.Topic) {
+		b.maintenance.CheckRetentionOf(t)
+		s.storage.disks.Wake() // on a full disk, it closes an active segment that has only trimmed records
+	}
+	handler := logoffsets.New(catalog, b.store.Dirs, trimmed, b.logger)
 	handler.Workspace, handler.Settings = b.newWorkspace(), b.settings.Current
 	handler.BeforeDelete = s.records.unfinished.Watch
 	handler.MayBeReplaced = func() bool { return s.replication.heartbeats.MayBeReplaced() }

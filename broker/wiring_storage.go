@@ -97,6 +97,11 @@ func (b *instance) startDiskGuard(s *services) *diskspace.Guard {
 		Logger:       b.logger,
 	})
 	b.settings.OnChange(guard.Wake)
+	// Another program may have filled a disk since it was measured, and an operator expects these steps to free it.
+	b.replicas.Observe(replica.Observer{
+		ConfigChanged: func(*replica.Topic) { guard.Wake() },
+		TopicRemoved:  func(*replica.Topic, bool) { guard.Wake() },
+	})
 	guard.Start()
 	watch := diskwatch.Config{NodeID: b.store.NodeID, MeasureSpace: guard.Wake, Checks: &b.checks, Logger: b.logger}
 	b.onStop(guard.Stop, b.fs.Start(watch))

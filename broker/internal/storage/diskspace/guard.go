@@ -23,7 +23,7 @@ const (
 	alertInterval = time.Second // while a disk is above a watermark
 )
 
-// reclaimInterval is how often a disk that rejects producers is searched for deleted and expired segments.
+// reclaimInterval is how often a disk that rejects producers is searched for expired segments.
 const reclaimInterval = 10 * time.Second
 
 // Config is what a Guard needs.
@@ -198,10 +198,12 @@ func (g *Guard) run(ctx context.Context) {
 // round frees what space it may, and reports whether the disk was above a watermark.
 func (d *disk) round(ctx context.Context) (alert bool) {
 	usage, m := d.measure()
-	if d.stopped.Load() != nil && time.Since(d.reclaimed) >= reclaimInterval {
+	if d.stopped.Load() != nil {
 		d.guard.Maintenance.Reclaim(ctx, d.partitions())
-		d.guard.Maintenance.RepeatCheck()
-		d.reclaimed = time.Now()
+		if time.Since(d.reclaimed) >= reclaimInterval {
+			d.guard.Maintenance.RepeatCheck()
+			d.reclaimed = time.Now()
+		}
 	}
 	if alert = usage.Free < m.offload; alert {
 		more := d.offload(ctx, m.offload-usage.Free)
