@@ -5,7 +5,7 @@ var (
 	// WritesStopped means that a disk is above its watermark, so producers are rejected. It takes the place of
 	// `disk_full`.
 	// Symptom: writes.
-	// Fix: lower retention, delete a topic or enlarge the disk.
+	// Fix: trim or delete a topic, lower its retention, remove other files, or enlarge the disk.
 	WritesStopped = Kind{
 		Name: "writes_stopped", Impact: ClientsFail, Strict: true,
 		Page: "operations/data-directories.md#when-a-disk-fills-up",
@@ -13,7 +13,7 @@ var (
 
 	// DiskSpace means that a disk is 90% full or, on a broker with a console, will be full within a day.
 	// Symptom: disks.
-	// Fix: lower retention, delete a topic or enlarge the disk.
+	// Fix: trim or delete a topic, lower its retention, remove other files, or enlarge the disk.
 	DiskSpace = Kind{Name: "disk_space", Impact: AtRisk, Page: "operations/data-directories.md#when-a-disk-fills-up"}
 
 	// OfflineLogDir means that a log directory cannot be used.
@@ -30,7 +30,7 @@ var (
 
 	// DiskFull means that a disk is too full for producers.
 	// Symptom: writes.
-	// Fix: lower retention, delete a topic or enlarge the disk.
+	// Fix: trim or delete a topic, lower its retention, remove other files, or enlarge the disk.
 	DiskFull = Kind{
 		Name: "disk_full", Impact: ClientsFail, Strict: true,
 		Page: "operations/data-directories.md#when-a-disk-fills-up",

@@ -18,6 +18,8 @@ type Format string
 const (
 	FormatExt4 Format = "mkfs.ext4 -q -F -m 0"
 	FormatXFS  Format = "mkfs.xfs -q -f" // needs at least 300 MiB
+	// FormatBtrfs needs at least 110 MiB.
+	FormatBtrfs Format = "mkfs.btrfs -q -f"
 )
 
 // Disk is a file system in a file. Unlike tmpfs it allocates late, has a journal, and can lose what was not synced.
@@ -32,7 +34,13 @@ type Disk struct {
 // Ext4 returns the directory of an ext4 whose power is never cut. It skips a test that may not mount one.
 func Ext4(tb testing.TB, mib int) string {
 	tb.Helper()
-	d, err := newDisk(tb, FormatExt4, mib, false)
+	return Mounted(tb, FormatExt4, mib)
+}
+
+// Mounted is Ext4 for any format.
+func Mounted(tb testing.TB, format Format, mib int) string {
+	tb.Helper()
+	d, err := newDisk(tb, format, mib, false)
 	if err != nil {
 		tb.Skip(err)
 	}
@@ -74,7 +82,7 @@ func newDisk(tb testing.TB, format Format, mib int, cached bool) (*Disk, error) 
 	}
 	mkfs := append(strings.Fields(string(format)), d.image)
 	if err := run(mkfs[0], mkfs[1:]...); err != nil {
-		return nil, fmt.Errorf("formatting a disk needs e2fsprogs or xfsprogs: %w", err)
+		return nil, fmt.Errorf("formatting a disk needs e2fsprogs, xfsprogs or btrfs-progs: %w", err)
 	}
 	if cached {
 		d.cache = newCache(tb, d.image, filepath.Join(base, "device"))

@@ -63,6 +63,34 @@ func Fill(tb testing.TB, dir string, leaveKiB int) string {
 	return f.Name()
 }
 
+// Exhaust takes the last block of a test's file system, as a program does that writes until it fails. Fill leaves what
+// the file system holds back from large allocations.
+func Exhaust(tb testing.TB, dir string) {
+	tb.Helper()
+	f, err := os.CreateTemp(dir, "ballast")
+	if err != nil {
+		requireNoSpace(tb, err)
+		return
+	}
+	defer f.Close()
+	var end int64
+	for _, step := range []int64{16 << 20, 1 << 20, 64 << 10, 4 << 10} {
+		for err = nil; err == nil; {
+			if err = unix.Fallocate(int(f.Fd()), 0, end, step); err == nil {
+				end += step
+			}
+		}
+		requireNoSpace(tb, err)
+	}
+}
+
+func requireNoSpace(tb testing.TB, err error) {
+	tb.Helper()
+	if !errors.Is(err, unix.ENOSPC) {
+		tb.Fatalf("filling the disk: %v", err)
+	}
+}
+
 func run(name string, args ...string) error {
 	if out, err := exec.Command(name, args...).CombinedOutput(); err != nil {
 		return fmt.Errorf("%s %v: %w: %s", name, args, err, out)

@@ -7,6 +7,7 @@ import (
 
 	"gregor/broker/internal/core/shortage"
 	"gregor/internal/problem"
+	"gregor/internal/problem/advice"
 	"gregor/internal/protocol"
 )
 
@@ -59,7 +60,7 @@ func (c Cause) fix() string {
 	case NoInodes:
 		return shortage.FixInodes
 	case Watermark, NoSpace:
-		return "lower the retention of a topic, delete one, or make the disk larger"
+		return advice.FreeDisk
 	case Lagging:
 		return "check the disk, its I/O limits and what else uses it, or replace it"
 	}

@@ -10,6 +10,7 @@ import (
 	"gregor/broker/internal/core/loglimit"
 	"gregor/broker/internal/core/shortage"
 	"gregor/internal/files/osfile"
+	"gregor/internal/problem/advice"
 	"gregor/log"
 )
 
@@ -62,8 +63,7 @@ func (d *DiskAlarm) NoteAppend(err error) {
 	}
 	d.full.Store(d.now().UnixNano())
 	if d.space.Allow() {
-		d.logger.Error("disk is full: produce requests are refused until there is room; "+
-			"delete topics or files, or make the disk larger",
+		d.logger.Error("disk is full: produce requests are refused until there is room; "+advice.FreeDisk,
 			"dir", d.dir, "error", err)
 	}
 }

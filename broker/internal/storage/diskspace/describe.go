@@ -2,6 +2,7 @@ package diskspace
 
 import (
 	"cmp"
+	"path/filepath"
 	"slices"
 	"time"
 
@@ -18,9 +19,9 @@ func (d *disk) describeStop(usage vfs.Usage, m marks) {
 	}
 	stop := &Stop{Usage: usage, ResumeFree: m.resume}
 	if d.stop != nil && time.Since(d.ranked) < rankAfter {
-		stop.largest = d.stop.largest
+		stop.logs = d.stop.logs
 	} else {
-		stop.largest, d.ranked = d.largestTopics(), time.Now()
+		stop.logs, d.ranked = d.sizeLogs(), time.Now()
 	}
 	d.stop = stop
 }
@@ -28,8 +29,7 @@ func (d *disk) describeStop(usage vfs.Usage, m marks) {
 func (d *disk) logLevel(was level, usage vfs.Usage) {
 	logger := d.guard.Logger.With("dirs", d.dirs, "free", bytesText(usage.Free))
 	if was == open {
-		logger.Error("almost no space left on the disk: produce requests are rejected; "+
-			"lower the retention of a topic, delete one, or make the disk larger",
+		logger.Error("almost no space left on the disk: produce requests are rejected; "+d.stop.Use(everyTopic).Fix(),
 			"resumes_at", bytesText(d.stop.ResumeFree), "largest_topics", d.stop.Largest(everyTopic))
 	}
 	switch {
@@ -40,19 +40,43 @@ func (d *disk) logLevel(was level, usage vfs.Usage) {
 	}
 }
 
-func (d *disk) largestTopics() []topicSize {
-	sizes := make(map[string]int64)
+func (d *disk) sizeLogs() (logs logSizes) {
+	topics := make(map[string]topicSize)
 	for _, p := range d.partitions() {
-		sizes[p.Topic.Name] += p.Log.Size()
+		conf := p.Topic.Config()
+		t := topics[p.Topic.Name]
+		t.name, t.internal = p.Topic.Name, p.Topic.Internal
+		t.trimmable = conf.CleanupPolicy.Delete && conf.Mirror == ""
+		_, closed := p.Log.SizeBelow(p.Log.EndOffset())
+		t.closed += closed
+		t.bytes += p.Log.Size()
+		topics[t.name] = t
 	}
 	var all []topicSize
-	for name, bytes := range sizes {
-		if bytes > 0 {
-			all = append(all, topicSize{name, bytes})
+	for _, t := range topics {
+		logs.all += t.bytes
+		if !t.internal {
+			logs.deletable += t.bytes
+		}
+		if t.bytes > 0 {
+			all = append(all, t)
 		}
 	}
 	slices.SortFunc(all, func(a, b topicSize) int {
 		return cmp.Or(cmp.Compare(b.bytes, a.bytes), cmp.Compare(a.name, b.name))
 	})
-	return slices.Clone(all[:min(len(all), maxRanked)])
+	logs.largest = slices.Clone(all[:min(len(all), maxRanked)])
+	return logs
+}
+
+// OtherBytes returns how much of the file system of a log directory, which has the given usage, is not used by logs.
+func (g *Guard) OtherBytes(dir string, usage vfs.Usage) int64 {
+	if g == nil || g.byDir[filepath.Clean(dir)] == nil {
+		return 0
+	}
+	var logs logSizes
+	for _, p := range g.byDir[filepath.Clean(dir)].partitions() {
+		logs.all += p.Log.Size()
+	}
+	return logs.other(usage)
 }

@@ -5,6 +5,7 @@ import (
 	"strings"
 
 	"gregor/broker/internal/core/api"
+	"gregor/internal/problem/advice"
 	"gregor/log"
 	"gregor/log/vfs"
 )
@@ -20,13 +21,50 @@ type Stop struct {
 	vfs.Usage
 	ResumeFree int64 // the free bytes from which it takes them again
 
-	largest []topicSize
+	logs logSizes
+}
+
+// logSizes is what the logs on a file system hold, in bytes.
+type logSizes struct {
+	all       int64
+	deletable int64 // without the internal topics
+	largest   []topicSize
 }
 
 type topicSize struct {
-	name  string
-	bytes int64
+	name          string
+	bytes, closed int64 // in all segments, and in those that are not active
+	internal      bool
+	trimmable     bool
 }
+
+// shape says which steps free the needed bytes in the topic.
+func (t topicSize) shape(needed int64) advice.Shape {
+	switch {
+	case !t.trimmable:
+		return advice.Untrimmable
+	case t.closed == 0:
+		return advice.OneSegment
+	case t.closed < min(needed, t.bytes):
+		return advice.FewSegments
+	}
+	return advice.ManySegments
+}
+
+// Use says what fills the file system, and what has to go for writes to resume. Only visible topics count as largest.
+func (s *Stop) Use(visible func(topic string) bool) advice.Disk {
+	use := advice.Disk{Needed: s.ResumeFree - s.Free, Topics: s.logs.deletable, Other: s.logs.other(s.Usage)}
+	for _, t := range s.logs.largest {
+		if !t.internal && visible(t.name) {
+			use.Largest = t.shape(use.Needed)
+			break
+		}
+	}
+	return use
+}
+
+// other returns the used bytes outside the logs.
+func (l logSizes) other(usage vfs.Usage) int64 { return max(usage.Total-usage.Free-l.all, 0) }
 
 func everyTopic(string) bool { return true }
 
@@ -38,7 +76,7 @@ func VisibleTo(req api.Request) func(topic string) bool {
 // Largest lists the largest of the visible topics with their sizes on this file system. It is empty if there are none.
 func (s *Stop) Largest(visible func(topic string) bool) string {
 	var named []string
-	for _, t := range s.largest {
+	for _, t := range s.logs.largest {
 		if len(named) < maxNamed && visible(t.name) {
 			named = append(named, fmt.Sprintf("%s (%s)", t.name, bytesText(t.bytes)))
 		}
@@ -48,16 +86,16 @@ func (s *Stop) Largest(visible func(topic string) bool) string {
 
 // Err returns the error for a rejected write, which names no topics. It wraps log.ErrNoSpace, so clients get the
 // retriable KAFKA_STORAGE_ERROR.
-func (s *Stop) Err() error { return s.err("") }
+func (s *Stop) Err() error { return s.err(func(string) bool { return false }) }
 
 // ErrFor is Err with the largest topics that the sender of req may describe.
-func (s *Stop) ErrFor(req api.Request) error { return s.err(s.Largest(VisibleTo(req))) }
+func (s *Stop) ErrFor(req api.Request) error { return s.err(VisibleTo(req)) }
 
-func (s *Stop) err(largest string) error {
+func (s *Stop) err(visible func(topic string) bool) error {
 	text := fmt.Sprintf("the broker's disk is nearly full, with %s of %s free; writes resume at %s free "+
-		"(gregor.disk.write.stop.percent); lower the retention of a topic, delete one, or make the disk larger",
-		bytesText(s.Free), bytesText(s.Total), bytesText(s.ResumeFree))
-	if largest != "" {
+		"(gregor.disk.write.stop.percent); %s",
+		bytesText(s.Free), bytesText(s.Total), bytesText(s.ResumeFree), s.Use(visible).Fix())
+	if largest := s.Largest(visible); largest != "" {
 		text += "; largest topics: " + largest
 	}
 	return stopError(text)

@@ -1,6 +1,7 @@
 package integration_test
 
 import (
+	"strings"
 	"testing"
 	"time"
 
@@ -9,6 +10,7 @@ import (
 
 	"gregor/broker/internal/storage/diskspace"
 	"gregor/broker/internal/testkit/brokertest"
+	"gregor/broker/internal/testkit/kafkatest"
 	"gregor/internal/testkit/waittest"
 )
 
@@ -42,6 +44,29 @@ func TestRemovingRecordsFreesEveryFullDisk(t *testing.T) {
 			_, err := remove(t, kadm.NewClient(brokertest.NewClient(t, kgo.SeedBrokers(leader.Addr()))))
 			brokertest.Must(t, err)
 			waittest.For(t, func() bool { return !isFull(0) && !isFull(1) && !isFull(2) })
+		})
+	}
+}
+
+func TestProducersAreToldWhatFreesTheDisk(t *testing.T) {
+	for name, c := range map[string]struct {
+		config, want string
+	}{
+		"one segment":   {"segment.bytes=10485760", "retention.bytes frees nothing"},
+		"many segments": {"segment.ms=1", "lower its retention.ms or retention.bytes"},
+		"compacted":     {"cleanup.policy=compact", "neither a trim nor retention"},
+	} {
+		t.Run(name, func(t *testing.T) {
+			f := start(t)
+			client := f.Dial()
+			client.CreateTopic("a", 1)
+			key, value, _ := strings.Cut(c.config, "=")
+			client.MustAlter(kafkatest.TopicResource, "a", kafkatest.Set(key, value))
+			write(client, "a", 7, 6, 5, 4, 3, 2, 1)
+			f.fill(975)
+			if got := wantRejected(client, "a"); !strings.Contains(got, c.want) {
+				t.Errorf("the producer is not told %q: %s", c.want, got)
+			}
 		})
 	}
 }

@@ -1,6 +1,7 @@
 package brokerview
 
 import (
+	"cmp"
 	"fmt"
 	"strings"
 	"time"
@@ -10,6 +11,7 @@ import (
 	"gregor/broker/internal/storage/diskspace"
 	"gregor/internal/files/ownership"
 	"gregor/internal/problem"
+	"gregor/internal/problem/advice"
 )
 
 // When free space becomes a problem.
@@ -33,7 +35,7 @@ func (d LogDir) problem(broker int32) (problem.Problem, bool) {
 		Kind: problem.DiskSpace, Subject: problem.Broker(broker), Imminent: d.Used() >= diskFull,
 		Cause:  fmt.Sprintf("the disk of %s on broker %d is %d%% full", d.Path, broker, int(100*d.Used())),
 		Detail: "it has " + prose.Bytes(d.FreeBytes) + " left",
-		Fix:    "lower the retention of a topic, delete one, or make the disk larger",
+		Fix:    d.fix(),
 	}
 	switch {
 	case d.Error != "":
@@ -43,10 +45,13 @@ func (d LogDir) problem(broker int32) (problem.Problem, bool) {
 		p.Fix = "mount the disk, let the broker write to it, or replace it; then restart the broker"
 	case d.Stopped != nil:
 		p.Kind = problem.WritesStopped
-		p.Fix += "; only whole segments are deleted, and gregor explain topic says what keeps each"
+		p.Fix = cmp.Or(d.Stopped.Fix, advice.FreeDisk)
 		p.Cause = fmt.Sprintf("broker %d rejects produce requests, because a disk is above "+
 			"gregor.disk.write.stop.percent (%s)", broker, d.Path)
 		p.Detail += ", and writes resume at " + prose.Bytes(d.Stopped.ResumeFreeBytes)
+		if d.OtherBytes > 0 {
+			p.Detail += "; files other than the logs use " + prose.Bytes(d.OtherBytes)
+		}
 		if d.Stopped.LargestTopics != "" {
 			p.Detail += "; the largest topics there are " + d.Stopped.LargestTopics
 		}
@@ -64,12 +69,24 @@ func (d LogDir) problem(broker int32) (problem.Problem, bool) {
 	return p, true
 }
 
+// fix returns the advice for a disk that still takes records. Its segments still roll, so every step works in time.
+func (d LogDir) fix() string {
+	// A disk that is filling fast may be below the threshold. Less than a hundredth of it would not help there either.
+	needed := max(int64((d.Used()-diskNearlyFull)*float64(d.TotalBytes)), d.TotalBytes/100)
+	return advice.Disk{Needed: needed, Topics: d.TotalBytes - d.FreeBytes - d.OtherBytes, Other: d.OtherBytes}.Fix()
+}
+
+func newWriteStop(stop *diskspace.Stop, req api.Request) *WriteStop {
+	visible := diskspace.VisibleTo(req)
+	return &WriteStop{ResumeFreeBytes: stop.ResumeFree, LargestTopics: stop.Largest(visible), Fix: stop.Use(visible).Fix()}
+}
+
 // stoppedDirs returns the directories that take no records, without touching a disk.
 func (a *Reporter) stoppedDirs(req api.Request) (dirs []LogDir) {
 	for _, path := range a.Disks.Dirs {
 		if stop := a.Disks.LastStop(path); stop != nil {
-			largest := stop.Largest(diskspace.VisibleTo(req))
-			dirs = append(dirs, LogDir{Path: path, FreeBytes: stop.Free, Stopped: &WriteStop{stop.ResumeFree, largest}})
+			other := stop.Use(diskspace.VisibleTo(req)).Other
+			dirs = append(dirs, LogDir{Path: path, FreeBytes: stop.Free, OtherBytes: other, Stopped: newWriteStop(stop, req)})
 		}
 	}
 	return dirs

@@ -98,6 +98,8 @@ type LogDir struct {
 	// TotalBytes and FreeBytes are those of the file system, which other directories may share.
 	TotalBytes int64 `json:"total_bytes"`
 	FreeBytes  int64 `json:"free_bytes"`
+	// OtherBytes is what files other than the logs use on the file system. Older brokers leave it 0.
+	OtherBytes int64 `json:"other_bytes"`
 	// FullInMs is set only while the free space falls steadily.
 	FullInMs *int64 `json:"full_in_ms,omitempty"`
 	// Stopped is set while the disk is above gregor.disk.write.stop.percent.
@@ -109,6 +111,8 @@ type WriteStop struct {
 	ResumeFreeBytes int64 `json:"resume_free_bytes"`
 	// LargestTopics lists those that the user may describe, with their sizes.
 	LargestTopics string `json:"largest_topics"`
+	// Fix names the steps that free enough space. Older brokers leave it empty.
+	Fix string `json:"fix"`
 }
 
 // Used returns the share of the file system that is in use, from 0 to 1.
@@ -152,11 +156,12 @@ func (a *Reporter) logDirs(req api.Request) []LogDir {
 				d.LogBytes += l.Size()
 			}
 		}
+		d.OtherBytes = a.Disks.OtherBytes(st.Path, st.Usage)
 		if left, ok := a.History.FullIn(st.Path); ok {
 			d.FullInMs = new(left.Milliseconds())
 		}
 		if stop := a.Disks.Stopped(st.Path); stop != nil {
-			d.Stopped = &WriteStop{stop.ResumeFree, stop.Largest(diskspace.VisibleTo(req))}
+			d.Stopped = newWriteStop(stop, req)
 		}
 		dirs = append(dirs, d)
 	}

@@ -103,6 +103,9 @@ func (r Resource) Prepare(ctx context.Context, s *admin.Session, values map[stri
 		s.Warnf("%s", warning)
 	}
 	update.Consequences = r.judge(settings, values)
+	if len(update.Consequences) > 0 {
+		update.Consequences = append(update.Consequences, r.judgeOnFullDisk(ctx, s, settings, values)...)
+	}
 	return update, nil
 }
 
