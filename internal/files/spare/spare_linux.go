@@ -44,7 +44,12 @@ func allocate(f *os.File) {
 		return
 	}
 	size := min(maxSize, int64(disk.Blocks)*int64(disk.Bsize)/diskShare)
-	for at := held(f) / chunk * chunk; at+chunk <= size; at += chunk {
+	size -= size % chunk
+	from := held(f) / chunk * chunk
+	if from >= size || unix.Fallocate(int(f.Fd()), unix.FALLOC_FL_KEEP_SIZE, from, size-from) == nil {
+		return
+	}
+	for at := from; at < size; at += chunk {
 		if unix.Fallocate(int(f.Fd()), unix.FALLOC_FL_KEEP_SIZE, at, chunk) != nil {
 			return
 		}

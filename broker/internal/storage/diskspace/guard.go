@@ -82,6 +82,7 @@ func DeviceOf(fsys vfs.FS, dir string) (device uint64, known bool) {
 
 // Start starts the goroutine. It waits for the maintenance manager, which must know all keepers before anything goes.
 func (g *Guard) Start() {
+	g.keepSpare() // before any measurement, or producers would be admitted to that space
 	ctx, cancel := context.WithCancel(context.Background())
 	g.cancel = cancel
 	g.running.Go(func() { g.run(ctx) })
@@ -170,6 +171,7 @@ func (g *Guard) run(ctx context.Context) {
 	for {
 		end := job.Begin() // a round may delete segments of every partition, with pauses
 		began, interval := time.Now(), calmInterval
+		g.keepSpare()
 		for _, d := range g.disks {
 			if d.round(ctx) {
 				interval = alertInterval

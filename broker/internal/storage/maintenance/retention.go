@@ -386,8 +386,5 @@ func (m *Manager) sweep(ctx context.Context) (next time.Time) {
 		failure = cmp.Or(failure, p.Log.SweepError())
 	})
 	m.sweeping.Report(failure)
-	for _, dir := range m.settings().LogDirs {
-		spare.Keep(dir) // after a start, and to replace what deleting has used
-	}
 	return next
 }
