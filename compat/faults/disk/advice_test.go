@@ -129,6 +129,39 @@ func TestStepsFreeADiskWithNoSpace(t *testing.T) {
 	}
 }
 
+// The spare space is enough to roll only some of the partitions.
+func TestStepsFreeManyPartitions(t *testing.T) {
+	if harness.Foreign(t, "a full disk: Apache Kafka shuts down") {
+		return
+	}
+	for _, command := range []string{"topic trim wide --before end", "config set --topic wide retention.ms=1"} {
+		t.Run(command, func(t *testing.T) {
+			const partitions = 100
+			disk := volume.Tmpfs(t, "size=100m")
+			b := fullBroker{disk: disk, Broker: harness.Start(t, harness.Config{Dir: filepath.Join(disk, "data")})}
+			b.Create(t, partitions, nil, "wide", "orders")
+			var records []*kgo.Record
+			for p := range int32(partitions) {
+				records = append(records, &kgo.Record{Topic: "wide", Partition: p, Value: make([]byte, 100<<10)})
+			}
+			client := b.Client(t, kgo.RecordPartitioner(kgo.ManualPartitioner()), kgo.ProducerBatchCompression(kgo.NoCompression()))
+			if err := client.ProduceSync(t.Context(), records...).FirstErr(); err != nil {
+				t.Fatal(err)
+			}
+			volume.Exhaust(t, disk)
+			b.mustRun(t, command)
+			b.awaitWrites(t)
+			poll.Until(t, time.Minute, func() error {
+				left, _ := filepath.Glob(filepath.Join(disk, "data", "wide-*", "00000000000000000000.log"))
+				if len(left) > 0 {
+					return fmt.Errorf("%d partitions still have their first segment", len(left))
+				}
+				return nil
+			})
+		})
+	}
+}
+
 func TestAdviceWhereASizeLimitFreesNothing(t *testing.T) {
 	if harness.Foreign(t, "disk watermarks") {
 		return

@@ -82,6 +82,7 @@ func DeviceOf(fsys vfs.FS, dir string) (device uint64, known bool) {
 
 // Start starts the goroutine. It waits for the maintenance manager, which must know all keepers before anything goes.
 func (g *Guard) Start() {
+	g.Maintenance.SetFullDisks(g.rejects)
 	g.keepSpare() // before any measurement, or producers would be admitted to that space
 	ctx, cancel := context.WithCancel(context.Background())
 	g.cancel = cancel
@@ -201,7 +202,7 @@ func (g *Guard) run(ctx context.Context) {
 func (d *disk) round(ctx context.Context) (alert bool) {
 	usage, m := d.measure()
 	if d.stopped.Load() != nil {
-		d.guard.Maintenance.Reclaim(ctx, d.partitions())
+		d.reclaim(ctx)
 		if time.Since(d.reclaimed) >= reclaimInterval {
 			d.guard.Maintenance.RepeatCheck()
 			d.reclaimed = time.Now()

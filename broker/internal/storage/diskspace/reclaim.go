@@ -1,6 +1,26 @@
 package diskspace
 
-import "gregor/internal/files/spare"
+import (
+	"context"
+	"slices"
+
+	"gregor/broker/internal/replication/replica"
+	"gregor/broker/internal/storage/maintenance"
+	"gregor/internal/files/spare"
+)
+
+// reclaim deletes the segments below the log starts on a disk that rejects producers.
+func (d *disk) reclaim(ctx context.Context) {
+	for batch := range slices.Chunk(d.partitions(), maintenance.FullDiskBatch) {
+		d.guard.Maintenance.Reclaim(ctx, batch)
+	}
+}
+
+// rejects reports whether the disk of p rejected producers at its last measurement.
+func (g *Guard) rejects(p *replica.Partition) bool {
+	d := g.diskOf(p)
+	return d != nil && d.stopped.Load() != nil
+}
 
 // keepSpare takes the space that deleting needs on a full disk, and replaces what it has used.
 func (g *Guard) keepSpare() {

@@ -40,6 +40,7 @@ type Manager struct {
 	localDue       signal // segments were copied to the remote store
 	sweepDue       signal // segments were deleted outside a check
 	retentionBegun atomic.Bool
+	fullDisks      atomic.Pointer[func(*replica.Partition) bool]
 	retention      *jobs.Job
 	sweeping       *jobs.Job
 	ticks          *jobs.Job

@@ -163,6 +163,7 @@ func earlier(a, b time.Time) time.Time {
 }
 
 // advanceStarts moves the log start offsets of topics in memory, and returns the logs that have segments to delete.
+// On a full disk, it deletes them as it goes, and returns only the last batch.
 func (m *Manager) advanceStarts(
 	ctx context.Context, topics []*replica.Topic, failures map[*replica.Partition]error,
 ) (due []expiry) {
@@ -183,7 +184,16 @@ func (m *Manager) advanceStarts(
 		m.retentionFailed(failures, p, err)
 		if e.due {
 			due = append(due, e)
-			pause(ctx, time.Since(began))
+			m.pauseAfter(ctx, p, time.Since(began))
+		}
+		if len(due) > FullDiskBatch && m.onFullDisk(p) {
+			batch := due[:len(due)-1] // the caller learns from the last one that segments were deleted
+			m.deleteAll(ctx, batch, failures)
+			for _, e := range batch {
+				e.partition.Log.Sweep()
+			}
+			m.sweepDue.notify() // for the files that are not due yet
+			due = due[len(batch):]
 		}
 	})
 	return due
@@ -241,7 +251,7 @@ func (m *Manager) deleteAll(ctx context.Context, due []expiry, failures map[*rep
 		deleted, err := m.deleteSegments(e)
 		m.retentionFailed(failures, e.partition, err)
 		done = append(done, deleted)
-		if !pause(ctx, time.Since(began)) {
+		if !m.pauseAfter(ctx, e.partition, time.Since(began)) {
 			break
 		}
 	}
@@ -332,6 +342,14 @@ func (m *Manager) deleteSegments(e expiry) (Deletion, error) {
 			"segments", d.Segments, "bytes", d.Bytes, "log_start_offset", start)
 	}
 	return d, err
+}
+
+// pauseAfter is pause for work on p, unless its producers are rejected. They then wait for this very work.
+func (m *Manager) pauseAfter(ctx context.Context, p *replica.Partition, d time.Duration) bool {
+	if m.onFullDisk(p) {
+		return ctx.Err() == nil
+	}
+	return pause(ctx, d)
 }
 
 // pause waits after work that took d. It reports false if ctx ends first.
