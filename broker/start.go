@@ -46,6 +46,7 @@ func (b *instance) startSteps() []step {
 	return []step{
 		b.readDeclared,
 		b.prepareDataDir,
+		b.openDiskAccounts,
 
 		// Open the data. The monitor answers health checks during recovery, and the quorum needs the server.
 		b.openMonitor,

@@ -2,7 +2,10 @@ package broker
 
 import (
 	"context"
+	"sync/atomic"
 
+	"gregor/broker/config"
+	"gregor/broker/internal/controlplane/clustersettings"
 	"gregor/broker/internal/core/diskwatch"
 	"gregor/broker/internal/integrity/repair"
 	"gregor/broker/internal/integrity/scrub"
@@ -21,6 +24,7 @@ import (
 type storageParts struct {
 	diskAlarm  *replica.DiskAlarm
 	disks      *diskspace.Guard
+	compared   atomic.Pointer[clustersettings.Comparer] // for disks, once the cluster can be asked
 	files      *vanished.Watcher
 	keyIndexes *keyindex.Indexer
 	archiver   *archiver.Archiver
@@ -31,7 +35,7 @@ type storageParts struct {
 func (b *instance) startStorage(_ context.Context, s *services) error {
 	s.storage.diskAlarm = replica.NewDiskAlarm(b.logger, b.conf.LogDir, b.now)
 	b.checks.Add(repair.MissingOffsets(b.store.NodeID, b.conf, b.store.Dirs))
-	s.storage.disks = b.startDiskGuard(s)
+	b.startDiskGuard(s)
 	b.watchShortages(s)
 	b.checks.Add(b.store.Problems)
 	b.checks.Add(b.store.LostPartitions)
@@ -83,19 +87,31 @@ func (b *instance) stopMetadataWrites(cause error) {
 	}()
 }
 
-// startDiskGuard enforces the disk watermarks, and serves the requests about log directories.
-func (b *instance) startDiskGuard(s *services) *diskspace.Guard {
-	catalog := b.replicas.Catalog()
-	guard := diskspace.New(diskspace.Config{
+// openDiskAccounts comes before the logs are opened, because refills and interrupted moves need room from then on.
+func (b *instance) openDiskAccounts(_ context.Context, s *services) error {
+	s.storage.disks = diskspace.New(diskspace.Config{
 		FS:           b.fs,
 		Dirs:         b.conf.LogDirs,
-		Catalog:      catalog,
+		Catalog:      b.replicas.Catalog(),
 		Maintenance:  b.maintenance,
 		LevelChanged: b.fs.SetWatermark,
-		Settings:     s.controlPlane.compared.WithDeleteWatermark,
-		Jobs:         b.jobs,
-		Logger:       b.logger,
+		Settings: func() *config.Server {
+			if compared := s.storage.compared.Load(); compared != nil {
+				return compared.WithDeleteWatermark()
+			}
+			return b.settings.Current()
+		},
+		Jobs:   b.jobs,
+		Logger: b.logger,
 	})
+	b.fs.SetAccounts(s.storage.disks)
+	return nil
+}
+
+// startDiskGuard enforces the disk watermarks, and serves the requests about log directories.
+func (b *instance) startDiskGuard(s *services) {
+	catalog, guard := b.replicas.Catalog(), s.storage.disks
+	s.storage.compared.Store(s.controlPlane.compared)
 	b.settings.OnChange(guard.Wake)
 	// Another program may have filled a disk since it was measured, and an operator expects these steps to free it.
 	b.replicas.Observe(replica.Observer{
@@ -107,7 +123,6 @@ func (b *instance) startDiskGuard(s *services) *diskspace.Guard {
 	b.onStop(guard.Stop, b.fs.Start(watch))
 	b.checks.Add(func() []problem.Problem { return diskwatch.Saturated(b.store.NodeID, b.store.Dirs.Disks()) })
 	b.router.Add(logdirapi.Routes(b.store.Dirs, b.conf.LogDirs, catalog, b.settings.Cordoned, guard, b.logger)...)
-	return guard
 }
 
 // startKeyIndexes keeps the indexes of topics with gregor.key.index.
@@ -137,6 +152,7 @@ func (b *instance) startArchiver(s *services) *archiver.Archiver {
 		Catalog:        b.replicas.Catalog(),
 		Settings:       b.conf,
 		FS:             diskturn.FS(b.fs, diskturn.Archive, b.store.Dirs.DiskOf),
+		Accounts:       s.storage.disks,
 		Broker:         b.store.NodeID,
 		CheckRetention: b.maintenance.CheckRetention,
 		Jobs:           b.jobs,

@@ -19,6 +19,7 @@
 //	erasure     takes deleted records out of segments that stay
 //	recordhook  a look at each key and value while a batch is checked
 //	diskturn    makes bulk work yield to the writes that acknowledgements wait for
+//	diskroom    gives the broker's own work the disk space that producers do not need
 //	deferred    leaves the sync of an append to the connection
 //
 // In login, read clientauth and tlssettings, and then what they build on:

@@ -65,6 +65,9 @@ func (l *Log) markClosed() bool {
 func (l *Log) releaseFiles() {
 	l.releaseFresh(l.unswapped)
 	l.unswapped = nil
+	for _, d := range l.discards.lingering {
+		d.room.Keep() // the files go with the directory, or at the next Open
+	}
 	l.mu.Lock()
 	for _, s := range *l.list.Load() {
 		s.retire()

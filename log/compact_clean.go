@@ -10,6 +10,7 @@ import (
 	"math"
 	"slices"
 
+	"gregor/internal/logapi/diskroom"
 	"gregor/internal/logapi/diskturn"
 	"gregor/log/batch"
 	"gregor/log/compact"
@@ -230,8 +231,9 @@ type cleaner struct {
 	legacyHorizon int64 // segments modified later keep their tombstones of magic 0 and 1
 	done          Cleaned
 	progress      cleanProgress
-	buf           []byte // for reading
-	big           []byte // for entries larger than buf
+	room          diskroom.Claim // of the outputs that are being written, or nil
+	buf           []byte         // for reading
+	big           []byte         // for entries larger than buf
 
 	truncationsBefore int64
 }
@@ -392,9 +394,10 @@ func (l *Log) lastBatches() map[int64]compact.LastBatch {
 	return last
 }
 
-// groupBySize divides segments into groups that each fit into one segment, with its indexes.
+// groupBySize divides segments into groups that each fit into one segment, with its indexes, and on the disk.
 func (c *cleaner) groupBySize(list segments) []segments {
 	cfg := c.cfg.Load()
+	largest := min(cfg.SegmentBytes, c.Room().Available(diskroom.Replacement))
 	var all []segments
 	for at := 0; at < len(list); {
 		n, size := 1, list[at].size.Load()
@@ -405,7 +408,7 @@ func (c *cleaner) groupBySize(list segments) []segments {
 			offsets += s.offsets.entries() * offsetEntrySize
 			times += s.times.entries() * timeEntrySize
 			// The time index needs room for the entry that sealing adds.
-			full := size > cfg.SegmentBytes || offsets > cfg.SegmentIndexBytes || times > cfg.SegmentIndexBytes-timeEntrySize
+			full := size > largest || offsets > cfg.SegmentIndexBytes || times > cfg.SegmentIndexBytes-timeEntrySize
 			if full || !list[at].fits(c.nextBase(at+n)-1) {
 				break
 			}
@@ -508,6 +511,11 @@ func (c *cleaner) pace(bytes int) error {
 	}
 	if err := c.ctx.Err(); err != nil {
 		return err
+	}
+	if c.room != nil {
+		if err := c.room.Take(c.ctx, 0); err != nil { // the clean may read for a long time without writing
+			return err
+		}
 	}
 	if c.options.Pace == nil {
 		return nil

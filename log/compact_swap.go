@@ -154,6 +154,7 @@ func (c *cleaner) renameToSwap(outs outputs) error {
 
 // undoSwap closes and durably removes the files of outs, whatever their suffix.
 func (c *cleaner) undoSwap(outs outputs) (err error) {
+	c.room.Free()
 	for _, out := range outs {
 		err = errors.Join(err, out.file.Close())
 	}

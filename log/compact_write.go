@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"gregor/internal/files/osfile"
+	"gregor/internal/logapi/diskroom"
 	"gregor/internal/logapi/diskturn"
 	"gregor/log/batch"
 	"gregor/log/vfs"
@@ -39,6 +40,15 @@ type outputs []*output
 
 func (outs outputs) last() *output { return outs[len(outs)-1] }
 
+// claimRoom opens the claim of the outputs that follow. Those that are not discarded stay when it ends.
+func (c *cleaner) claimRoom(expected int64) (end func()) {
+	c.room = c.Room().Open(diskroom.Replacement, expected)
+	return func() {
+		c.room.Keep()
+		c.room = nil
+	}
+}
+
 // newOutput creates the .log.cleaned file, after it removes any files that a failed clean has left.
 func (c *cleaner) newOutput(base int64) (*output, error) {
 	s := newSegment(c.Log, base)
@@ -62,6 +72,7 @@ func segmentExts() []string { return []string{logExt, indexExt, timeExt, txnExt}
 // cleanGroup compacts segments and swaps the result in. It leaves a single segment alone if nothing in it would
 // change.
 func (c *cleaner) cleanGroup(old segments) error {
+	defer c.claimRoom(old.size())() // how much compaction keeps is not known beforehand, so nothing is reserved
 	out, err := c.newOutput(old[0].base)
 	if err != nil {
 		return c.writeError(err)
@@ -73,7 +84,7 @@ func (c *cleaner) cleanGroup(old segments) error {
 	unchanged := len(old) == 1 && after.BytesKept-before.BytesKept == old[0].size.Load() &&
 		after.EntriesRebuilt == before.EntriesRebuilt
 	for i := 0; i < len(outs) && err == nil && !unchanged; i++ {
-		err = outs[i].finish(old)
+		err = c.finish(outs[i], old)
 	}
 	if err != nil {
 		return c.discardOutputs(outs, c.writeError(err))
@@ -99,6 +110,7 @@ func (c *cleaner) writeError(err error) error {
 
 // discardOutputs closes and removes the files of outs. It returns cause, if that is set.
 func (c *cleaner) discardOutputs(outs outputs, cause error) (err error) {
+	c.room.Free()
 	for _, out := range outs {
 		_ = out.trickle.wait() // the file is of no use anyway
 		err = errors.Join(err, out.file.Close())
@@ -125,7 +137,7 @@ func (c *cleaner) cleanInto(outs *outputs, old segments) error {
 			return err
 		}
 	}
-	return outs.last().write()
+	return c.write(outs.last())
 }
 
 // filterEntry appends to outs what the filter keeps of one entry.
@@ -159,7 +171,7 @@ func (c *cleaner) filterEntry(outs *outputs, b []byte) error {
 		if err := c.pace(len(out.buf)); err != nil {
 			return err
 		}
-		return out.write()
+		return c.write(out)
 	}
 	return nil
 }
@@ -169,7 +181,7 @@ func (c *cleaner) filterEntry(outs *outputs, b []byte) error {
 func (c *cleaner) continueOutput(full *output, from int) (*output, error) {
 	entry := slices.Clone(full.buf[from:])
 	full.buf = full.buf[:from]
-	if err := cmp.Or(c.pace(from), full.write()); err != nil {
+	if err := cmp.Or(c.pace(from), c.write(full)); err != nil {
 		return nil, err
 	}
 	out, err := c.newOutput(full.next)
@@ -180,10 +192,17 @@ func (c *cleaner) continueOutput(full *output, from int) (*output, error) {
 	return out, nil
 }
 
-// write empties the buffer.
-func (out *output) write() error {
+// write empties the buffer of out.
+func (c *cleaner) write(out *output) error {
 	if len(out.buf) == 0 {
 		return nil
+	}
+	if err := c.room.Take(c.ctx, int64(len(out.buf))); err != nil {
+		return err
+	}
+	// A write that extends the file would make XFS set aside as much space again, which the claim does not cover.
+	if err := out.file.Truncate(out.end); err != nil {
+		return err
 	}
 	if _, err := out.file.WriteAt(out.buf, out.end-int64(len(out.buf))); err != nil {
 		return err
@@ -192,8 +211,11 @@ func (out *output) write() error {
 	return out.trickle.wrote(out.file, out.end)
 }
 
-// finish writes the indexes, and syncs all files and the directory.
-func (out *output) finish(old segments) error {
+// finish writes the indexes of out, and syncs all files and the directory.
+func (c *cleaner) finish(out *output, old segments) error {
+	if err := c.room.Take(c.ctx, out.indexBytes()); err != nil {
+		return err
+	}
 	out.size.Store(out.end)
 	if err := out.seal(); err != nil {
 		return err
@@ -225,6 +247,11 @@ func (out *output) finish(old segments) error {
 		}
 	}
 	return out.log.fs.SyncDir(out.log.Dir())
+}
+
+// indexBytes returns the size of the offset index and the time index.
+func (s *segment) indexBytes() int64 {
+	return int64(s.offsets.entries()*offsetEntrySize + s.times.entries()*timeEntrySize)
 }
 
 // keepTime gives the output the modification time of the newest segment that it replaces.

@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"gregor/internal/invariants"
+	"gregor/internal/logapi/diskroom"
 )
 
 // AdvanceStart is MoveStart followed by DeleteBelowStart.
@@ -179,6 +180,7 @@ type discards struct {
 type lingering struct {
 	segment *segment
 	due     time.Time
+	room    diskroom.Entry
 }
 
 func (d lingering) read() bool { return d.segment.data.users.Load() > 0 }
@@ -249,7 +251,8 @@ func (l *Log) markDeleted(s *segment) error {
 		}
 		l.discards.files = append(l.discards.files, discarded{name: s.name(ext) + deletedExt, due: due})
 	}
-	l.discards.lingering = append(l.discards.lingering, lingering{s, due})
+	room := l.Room().Hold(s.size.Load(), l.sweepNow)
+	l.discards.lingering = append(l.discards.lingering, lingering{s, due, room})
 	return nil
 }
 
@@ -258,16 +261,16 @@ func (l *Log) markDeleted(s *segment) error {
 func (l *Log) Sweep() (next time.Time) {
 	l.files.Lock()
 	defer l.files.Unlock()
-	if len(l.discards.files) > 0 && rejectsProducers(l.fs, l.Dir()) {
-		l.sweepAll()
-	}
 	return l.sweepAt(l.now())
 }
 
-// rejectsProducers reports whether a broker's file system says that producers wait for space in dir.
-func rejectsProducers(fsys any, dir string) bool {
-	watched, ok := fsys.(interface{ RejectsProducers(dir string) bool })
-	return ok && watched.RejectsProducers(dir)
+// sweepNow removes the files of all deleted segments, because the disk is short of space.
+func (l *Log) sweepNow() {
+	l.files.Lock()
+	defer l.files.Unlock()
+	if !l.closed.Load() { // otherwise the directory may belong to another log
+		l.sweepAll()
+	}
 }
 
 // SweepError returns why a file of a deleted segment could not be removed, or nil. Sweep tries it again.
@@ -283,9 +286,25 @@ func (l *Log) SweepError() error {
 }
 
 // sweepAll does not wait for file.delete.delay.ms.
-func (l *Log) sweepAll() { l.sweepAt(l.now().Add(milliseconds(l.cfg.Load().FileDeleteDelayMs))) }
+func (l *Log) sweepAll() {
+	now := l.now()
+	for i := range l.discards.files {
+		l.discards.files[i].due = now
+	}
+	for i := range l.discards.lingering {
+		l.discards.lingering[i].due = now
+	}
+	l.sweepAt(now)
+}
 
 func (l *Log) sweepAt(now time.Time) (next time.Time) {
+	l.discards.lingering = slices.DeleteFunc(l.discards.lingering, func(d lingering) bool {
+		if d.due.After(now) || d.read() {
+			return false
+		}
+		d.room.Free()
+		return true
+	})
 	left := l.discards.files[:0]
 	for _, d := range l.discards.files {
 		if !d.due.After(now) {
@@ -301,8 +320,5 @@ func (l *Log) sweepAt(now time.Time) (next time.Time) {
 		left = append(left, d)
 	}
 	l.discards.files = left
-	l.discards.lingering = slices.DeleteFunc(l.discards.lingering, func(d lingering) bool {
-		return !d.due.After(now) && !d.read()
-	})
 	return next
 }

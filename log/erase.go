@@ -44,19 +44,25 @@ func (e eraser) Trimmed() (erasure.Segment, bool, error) {
 			return erasure.Segment{}, false, nil
 		}
 		cut, err := s.cutPoint(start)
-		trimmed := cut.pos > 0
-		if err == nil && cut.pos == batch.HeaderSize {
-			// DropTrimmed leaves an empty batch, but a message of an older format can have the same size.
+		found := erasure.Segment{
+			Base: s.base, Active: s == list.active(), TrimmedBytes: cut.pos, KeptBytes: s.size.Load() - cut.pos,
+		}
+		if err == nil && cut.pos > 0 {
 			err = s.scan(s.base, logPosition{offset: math.MaxInt64}, func(scan *scanner, _ vfs.File) (bool, error) {
-				trimmed = scan.entry.Magic < 2
+				// DropTrimmed leaves an empty batch, but a message of an older format can have the same size.
+				empty := scan.entry.Size == batch.HeaderSize && scan.entry.Magic == 2
+				if empty {
+					found.TrimmedBytes -= batch.HeaderSize
+				}
+				showsBase := scan.entry.Magic == 2 || scan.entry.Codec == batch.None
+				found.Rewritten = empty || (showsBase && scan.entry.BaseOffset > s.base)
 				return false, nil
 			})
 		}
 		if err != nil && l.changedSince(list) {
 			continue
 		}
-		found := erasure.Segment{Base: s.base, Active: s == list.active(), KeptBytes: s.size.Load() - cut.pos}
-		return found, err == nil && trimmed, err
+		return found, err == nil && found.TrimmedBytes > 0, err
 	}
 }
 
@@ -111,6 +117,16 @@ func (c *cleaner) dropBelowStart(s *segment, start, next int64) error {
 	if err != nil {
 		return err
 	}
+	cut, err := s.cutPoint(start)
+	if err != nil {
+		return err
+	}
+	kept := batch.HeaderSize + s.size.Load() - cut.pos
+	need := kept + min(s.indexBytes(), kept)
+	defer c.claimRoom(need)()
+	if err := c.room.Reserve(c.ctx, need); err != nil {
+		return err
+	}
 	out, err := c.newOutput(s.base)
 	if err != nil {
 		return c.writeError(err)
@@ -122,10 +138,10 @@ func (c *cleaner) dropBelowStart(s *segment, start, next int64) error {
 	}
 	err = c.entries(s, start-1, func(b []byte) (bool, error) { return true, c.copyEntry(out, b, start) })
 	if err == nil {
-		err = out.write()
+		err = c.write(out)
 	}
 	if err == nil {
-		err = out.finish(segments{s})
+		err = c.finish(out, segments{s})
 	}
 	if err != nil {
 		return c.discardOutputs(outputs{out}, c.writeError(err))
@@ -155,7 +171,7 @@ func (c *cleaner) copyEntry(out *output, b []byte, start int64) error {
 	if len(out.buf) < len(c.buf) {
 		return nil
 	}
-	return out.write()
+	return c.write(out)
 }
 
 func (e eraser) PrepareCompaction(ctx context.Context, lagMs int64) error {

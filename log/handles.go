@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"gregor/internal/invariants"
+	"gregor/internal/logapi/diskroom"
 	"gregor/log/vfs"
 )
 
@@ -355,5 +356,5 @@ func (r *reclaimingFS) Device(dir string) (uint64, error) {
 	return 0, vfs.ErrUnsupported
 }
 
-// RejectsProducers passes the question on to the wrapped file system.
-func (r *reclaimingFS) RejectsProducers(dir string) bool { return rejectsProducers(r.FS, dir) }
+// AccountOf implements diskroom.Keeper.
+func (r *reclaimingFS) AccountOf(path string) diskroom.Account { return diskroom.Of(r.FS, path) }

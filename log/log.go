@@ -165,9 +165,10 @@ func (l *Log) firstUndecided() int64 { return min(l.firstOpen.Load(), l.damage.u
 func (l *Log) RecoveryPoint() int64 { return l.synced.Load() }
 
 // Size returns the total size of the segments in bytes.
-func (l *Log) Size() int64 {
-	sum := int64(0)
-	for _, s := range *l.list.Load() {
+func (l *Log) Size() int64 { return l.list.Load().size() }
+
+func (list segments) size() (sum int64) {
+	for _, s := range list {
 		sum += s.size.Load()
 	}
 	return sum

@@ -12,6 +12,7 @@ import (
 	"sync/atomic"
 
 	"gregor/internal/limits/pacing"
+	"gregor/internal/logapi/diskroom"
 	"gregor/internal/logapi/diskturn"
 	"gregor/log/commit"
 	"gregor/log/vfs"
@@ -39,6 +40,8 @@ type Move struct {
 	pacer pacing.Pacer
 	// source and target are the disks on which Copy takes turns. Finish takes none, because appends wait for it.
 	source, target *diskturn.Disk
+	// room is the claim of Copy on the new disk. Finish has none, because a claim may wait and the rest is small.
+	room diskroom.Claim
 }
 
 // segmentCopy is the progress of copying one segment.
@@ -57,7 +60,10 @@ const (
 
 // NewMove prepares to move the log to dir, which must exist and hold no files of a log.
 func (l *Log) NewMove(dir string) *Move {
-	return &Move{log: l, dir: dir, copies: make(map[*segment]*segmentCopy), files: make(map[string]struct{})}
+	return &Move{
+		log: l, dir: dir, copies: make(map[*segment]*segmentCopy), files: make(map[string]struct{}),
+		room: diskroom.Unlimited{},
+	}
 }
 
 // Progress returns the number of bytes copied, and the offset below which all segments are copied.
@@ -74,14 +80,38 @@ func (m *Move) limited() bool { return m.rate != nil && m.rate() != math.MaxInt6
 
 // pace waits until n more bytes may be copied.
 func (m *Move) pace(ctx context.Context, n int) error {
+	if err := m.room.Take(ctx, int64(n)); err != nil {
+		return err
+	}
 	if m.rate == nil {
 		return ctx.Err()
 	}
 	return m.pacer.Wait(ctx, n, func() int64 { return max(m.rate(), 1) })
 }
 
-// Copy copies the log until little is left. Appends and reads continue meanwhile.
+// Copy copies the log until little is left. Appends and reads continue meanwhile. If a broker's disk cannot spare the
+// room, Copy removes the segments that it has copied, and may be called again.
 func (m *Move) Copy(ctx context.Context) error {
+	size := m.log.Size()
+	m.room = diskroom.Of(m.log.fs, m.dir).Open(diskroom.Addition, size)
+	defer func() { m.room = diskroom.Unlimited{} }()
+	err := m.room.Reserve(ctx, size)
+	if err == nil {
+		err = m.catchUp(ctx)
+	}
+	if err == nil {
+		m.room.Keep()
+		return nil
+	}
+	m.room.Free()
+	if diskroom.Lacks(err) {
+		m.offset.Store(0)
+		return cmp.Or(m.removeStale(nil), err)
+	}
+	return err
+}
+
+func (m *Move) catchUp(ctx context.Context) error {
 	m.log.files.Lock() // so that the listing has no copy that a truncation is still writing
 	entries, err := m.log.fs.List(m.log.Dir())
 	m.log.files.Unlock()
@@ -100,7 +130,7 @@ func (m *Move) Copy(ctx context.Context) error {
 		list := m.log.list.Load()
 		m.followed = list
 		did, err := m.pass(ctx, *list)
-		if err != nil && (ctx.Err() != nil || m.syncErr != nil || !m.log.changedSince(list)) {
+		if err != nil && (ctx.Err() != nil || m.syncErr != nil || diskroom.Lacks(err) || !m.log.changedSince(list)) {
 			return fmt.Errorf("copying log %s to %s: %w", m.log.Dir(), m.dir, err)
 		}
 		if err == nil && did <= maxFinishBytes {

@@ -8,6 +8,7 @@ import (
 	"path/filepath"
 	"slices"
 
+	"gregor/internal/logapi/diskroom"
 	"gregor/log/batch"
 	"gregor/log/vfs"
 )
@@ -146,7 +147,7 @@ func (l *Log) createSegment(base int64) (*segment, error) {
 
 func (l *Log) preallocate(f vfs.File) error {
 	cfg := l.cfg.Load()
-	if !cfg.Preallocate {
+	if !cfg.Preallocate || l.Room().Available(diskroom.Addition) < cfg.SegmentBytes {
 		return nil
 	}
 	if err := f.Preallocate(cfg.SegmentBytes); err != nil && !errors.Is(err, vfs.ErrUnsupported) {

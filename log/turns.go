@@ -1,6 +1,7 @@
 package log
 
 import (
+	"gregor/internal/logapi/diskroom"
 	"gregor/internal/logapi/diskturn"
 	"gregor/log/vfs"
 )
@@ -10,6 +11,9 @@ const bulkAppendBytes = 128 << 10
 
 // Disk returns what shares the log's disk between appends and bulk work. It is nil without a commit.Committer.
 func (l *Log) Disk() *diskturn.Disk { return l.disk.Load() }
+
+// Room returns the account of the disk's space. Its type is internal, so it is for the broker only.
+func (l *Log) Room() diskroom.Account { return diskroom.Of(l.fs, l.Dir()) }
 
 func diskOf(committer any) *diskturn.Disk {
 	if c, ok := committer.(pacedCommitter); ok && c.Pacer() != nil {

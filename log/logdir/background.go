@@ -4,7 +4,6 @@ import (
 	"context"
 	"maps"
 	"slices"
-	"sync"
 	"sync/atomic"
 	"time"
 
@@ -195,105 +194,4 @@ func (p *Partition) checkpointEntry(file int, old offsets) (offset int64, ok boo
 		offset = p.store.CleanBelow()
 	}
 	return offset, offset > 0
-}
-
-// removalQueue holds deleted directories until they are due. All have the same delay, so they are due in order.
-type removalQueue struct {
-	wake chan struct{} // capacity 1
-	mu   struct {
-		sync.Mutex
-		entries []removal
-	}
-}
-
-type removal struct {
-	path string
-	due  time.Time
-}
-
-func (q *removalQueue) add(path string, due time.Time) {
-	q.mu.Lock()
-	q.mu.entries = append(q.mu.entries, removal{path, due})
-	q.mu.Unlock()
-	select {
-	case q.wake <- struct{}{}:
-	default:
-	}
-}
-
-// next takes the first entry out if it is due; else it says how long to wait, below 0 if there is none.
-func (q *removalQueue) next(now time.Time) (path string, wait time.Duration) {
-	q.mu.Lock()
-	defer q.mu.Unlock()
-	if len(q.mu.entries) == 0 {
-		return "", -1
-	}
-	first := q.mu.entries[0]
-	if wait = first.due.Sub(now); wait > 0 {
-		return "", wait
-	}
-	q.mu.entries = q.mu.entries[1:]
-	return first.path, 0
-}
-
-// runRemovals removes deleted directories. What is left at a stop is found again by the next Open.
-func (d *Dir) runRemovals() {
-	for {
-		path, wait := d.removal.next(d.removalTime())
-		switch {
-		case path != "":
-			d.remove(path)
-			if d.stopped() {
-				return
-			}
-		case wait < 0:
-			select {
-			case <-d.removal.wake:
-			case <-d.stop:
-				return
-			}
-		case !d.sleep(min(wait, spaceCheckInterval)):
-			return
-		}
-	}
-}
-
-// spaceCheckInterval is how often a removal that waits looks whether the disk has filled up.
-const spaceCheckInterval = 10 * time.Second
-
-// removalTime returns the time by which removals are due. While producers wait for space, the delay is a second.
-func (d *Dir) removalTime() time.Time {
-	if watched, ok := d.opts.FS.(interface{ RejectsProducers(dir string) bool }); ok && watched.RejectsProducers(d.Path()) {
-		return d.opts.Now().Add(max(d.opts.FileDeleteDelay-time.Second, 0))
-	}
-	return d.opts.Now()
-}
-
-func (d *Dir) stopped() bool {
-	select {
-	case <-d.stop:
-		return true
-	default:
-		return false
-	}
-}
-
-func (d *Dir) remove(path string) {
-	if invariants.Enabled {
-		assertRemovable(path)
-	}
-	err := emptyLinked(d.opts.FS, path)
-	if err == nil {
-		err = d.opts.FS.RemoveAll(path)
-	}
-	if d.opts.Removed != nil {
-		d.opts.Removed(path, err)
-	} else if err != nil {
-		d.opts.Logger.Warn("deleted directory cannot be removed yet", "dir", path, "error", err)
-	}
-	if err != nil {
-		d.removal.add(path, d.opts.Now().Add(max(d.opts.FileDeleteDelay, time.Second)))
-		return
-	}
-	d.opts.Logger.Debug("deleted directory is removed", "dir", path)
 }

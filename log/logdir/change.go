@@ -240,7 +240,7 @@ func (d *Dir) Delete(tps ...TopicPartition) error {
 	}
 	due := d.opts.Now().Add(max(d.opts.FileDeleteDelay, 0))
 	for _, path := range renamed {
-		d.removal.add(path, due)
+		d.removeAt(path, due)
 	}
 	return errors.Join(errs...)
 }

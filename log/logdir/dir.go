@@ -307,7 +307,7 @@ func (d *Dir) list() ([]TopicPartition, error) {
 			}
 			names = append(names, tp)
 		case deleted:
-			d.removal.add(path, d.opts.Now())
+			d.removeAt(path, d.opts.Now())
 		case metadata, quorum, seal:
 		case future:
 			d.futures = append(d.futures, futureDir{tp, path})

@@ -7,8 +7,11 @@ import (
 	"path/filepath"
 	"sync"
 	"sync/atomic"
+	"time"
 
 	"gregor/internal/files/atomicfile"
+	"gregor/internal/limits/backoff"
+	"gregor/internal/logapi/diskroom"
 	"gregor/log"
 )
 
@@ -147,7 +150,7 @@ func (d *Dir) makeFuture(p *Partition, dir string) error {
 func (s *Set) run(ctx context.Context, m *move) {
 	defer close(m.done)
 	defer m.cancel()
-	err := s.carry(ctx, m)
+	err := s.carryWithRoom(ctx, m)
 	s.moves.mu.Lock()
 	delete(s.moves.byID, m.id)
 	s.moves.mu.Unlock()
@@ -166,13 +169,41 @@ func (s *Set) run(ctx context.Context, m *move) {
 	}
 }
 
-// carry waits for the turn and copies.
-func (s *Set) carry(ctx context.Context, m *move) error {
+// roomRetry is how often a move that does not fit is tried again.
+const roomRetry = 5 * time.Second
+
+// carryWithRoom waits for room without holding the turn, because another move may be the one that makes it.
+func (s *Set) carryWithRoom(ctx context.Context, m *move) error {
+	report := func(err error) {
+		if s.opts.MoveWaits != nil {
+			s.opts.MoveWaits(filepath.Join(m.to.opts.Dir, m.id.String()), err)
+		}
+	}
+	defer report(nil)
+	for {
+		err := s.carry(ctx, m, func() { report(nil) })
+		if !diskroom.Lacks(err) {
+			return err
+		}
+		report(err)
+		if err := backoff.Sleep(ctx, roomRetry); err != nil {
+			return err
+		}
+	}
+}
+
+// carry waits for the turn and copies. It calls fits first if the new disk has room for the log.
+func (s *Set) carry(ctx context.Context, m *move, fits func()) error {
 	select {
 	case s.moves.slot <- struct{}{}:
 		defer func() { <-s.moves.slot }()
 	case <-ctx.Done():
 		return ctx.Err()
+	}
+	if p, ok := m.from.Get(m.id); ok && p.Log() != nil {
+		if diskroom.Of(s.opts.FS, m.dir).Available(diskroom.Addition) >= p.Log().Size() {
+			fits()
+		}
 	}
 	if err := m.copy.Copy(ctx); err != nil {
 		return err
@@ -219,7 +250,7 @@ func (s *Set) promote(m *move) (dir string, err error) {
 		// Should the old one come back, the new one has more.
 		s.opts.Logger.Warn("old directory of a partition that was moved may come back after a crash", "dir", p.dir, "error", err)
 	}
-	m.from.removal.add(old, m.from.opts.Now().Add(max(m.from.opts.FileDeleteDelay, 0)))
+	m.from.removeAt(old, m.from.opts.Now().Add(max(m.from.opts.FileDeleteDelay, 0)))
 	return dir, nil
 }
 
@@ -261,7 +292,7 @@ func (s *Set) resume() {
 					logger.Info("partition is moved on to another log directory, from its beginning")
 				}
 			}
-			d.removal.add(f.dir, d.opts.Now())
+			d.removeAt(f.dir, d.opts.Now())
 		}
 	}
 }

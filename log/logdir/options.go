@@ -69,6 +69,9 @@ type Options struct {
 	// Removed, if set, is told the result of each attempt to remove the directory of a deleted partition. It must not
 	// block.
 	Removed func(path string, err error)
+	// MoveWaits, if set, is told again and again why the move to a directory waits for room, and then nil. It must not
+	// block.
+	MoveWaits func(path string, err error)
 
 	Logger   *slog.Logger     // nil: discard
 	Now      func() time.Time // nil: time.Now

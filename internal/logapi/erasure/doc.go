@@ -13,7 +13,8 @@ type Eraser interface {
 	Roll(base int64) error
 	// DropTrimmed writes the segment that holds start again, without the batches below it. start and bound are the
 	// checkpointed log start offset and recovery point. It reports false if the segment cannot be replaced yet: it must
-	// be closed, and end at or below bound and the last stable offset.
+	// be closed, and end at or below bound and the last stable offset. Its error wraps a *diskroom.Shortage if
+	// the disk cannot spare room for the copy.
 	DropTrimmed(ctx context.Context, start, bound int64) (done bool, err error)
 	// PrepareCompaction gives compaction work in a log that gets no records: an active segment that has reached
 	// segment.ms, and tombstones that have expired. Expired tombstones cause at most one compaction in lagMs.
@@ -24,6 +25,8 @@ type Eraser interface {
 type Segment struct {
 	Base   int64
 	Active bool
-	// KeptBytes is the size of its batches from the log start on.
-	KeptBytes int64
+	// Rewritten says that it lacks its first records already, as after an earlier DropTrimmed.
+	Rewritten bool
+	// TrimmedBytes is the size of its batches below the log start, and KeptBytes that of the others.
+	TrimmedBytes, KeptBytes int64
 }

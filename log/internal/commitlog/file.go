@@ -9,12 +9,16 @@ import (
 	"time"
 
 	"gregor/internal/files/osfile"
+	"gregor/internal/logapi/diskroom"
 	"gregor/log/internal/syncpoint"
 	"gregor/log/vfs"
 )
 
-// hasRoom reports whether the disk can spare a file with that many chunks.
-func (l *Log) hasRoom(chunks int) bool {
+// hasRoom reports whether the disk can spare a file with that many chunks, of which some are present.
+func (l *Log) hasRoom(chunks, present int) bool {
+	if diskroom.Of(l.opts.FS, l.opts.Dir).Available(diskroom.Addition) < chunkStart(chunks-present) {
+		return false
+	}
 	usage, err := l.opts.FS.Usage(l.opts.Dir)
 	if err != nil {
 		return errors.Is(err, vfs.ErrUnsupported)
@@ -29,7 +33,7 @@ func (l *Log) create() {
 	h := header{tail: l.next, chunks: minChunks}
 	l.wanted, l.retryAt = false, time.Now().Add(retryDelay)
 	l.mu.Unlock()
-	if !l.hasRoom(h.chunks) {
+	if !l.hasRoom(h.chunks, 0) {
 		return
 	}
 	_, _ = rand.Read(h.id[:]) // never fails
@@ -187,9 +191,9 @@ func (l *Log) grow() bool {
 	l.mu.Lock()
 	h, path, from, bulk, wanted := l.header, l.path, l.chunks, l.bulk, l.wantedChunks()
 	l.mu.Unlock()
-	if h.chunks = min(2*from, wanted); bulk && l.hasRoom(h.chunks) && l.allocate(path, h.chunks) == nil {
+	if h.chunks = min(2*from, wanted); bulk && l.hasRoom(h.chunks, from) && l.allocate(path, h.chunks) == nil {
 		from = h.chunks
-	} else if h.chunks = min(h.chunks, from+growChunks); !l.hasRoom(h.chunks) {
+	} else if h.chunks = min(h.chunks, from+growChunks); !l.hasRoom(h.chunks, from) {
 		return false
 	}
 	err := l.update(path, from, h)

@@ -8,6 +8,7 @@ import (
 	"sync/atomic"
 	"time"
 
+	"gregor/internal/logapi/diskroom"
 	"gregor/log/vfs"
 )
 
@@ -18,6 +19,7 @@ type FS struct {
 	disks     []*disk
 	roots     []root
 	quorumLog *disk
+	accounts  diskroom.Keeper // nil before SetAccounts
 
 	report  atomic.Pointer[Report]
 	pace    atomic.Pointer[Pace]
@@ -140,6 +142,12 @@ func (f *FS) Usage(dir string) (vfs.Usage, error) {
 	}
 	return d.limit(usage), nil
 }
+
+// SetAccounts passes the accounts of disk space on to all who use f. It must be called before the logs are opened.
+func (f *FS) SetAccounts(accounts diskroom.Keeper) { f.accounts = accounts }
+
+// AccountOf implements diskroom.Keeper.
+func (f *FS) AccountOf(path string) diskroom.Account { return diskroom.Of(f.accounts, path) }
 
 // OpenSync implements vfs.SyncOpener.
 func (f *FS) OpenSync(name string) (vfs.File, error) {

@@ -49,12 +49,6 @@ func (f *FS) SetWatermark(dir string, l Level) {
 	}
 }
 
-// RejectsProducers reports whether dir is on a disk above its watermark. Logs then remove deleted files without delay.
-func (f *FS) RejectsProducers(dir string) bool {
-	d := f.diskOf(filepath.Clean(dir))
-	return d != nil && Level(d.watermark.Load()) != Working
-}
-
 // WriteQuorumLog watches a write of the quorum's log, which does not go through the file system. A failure counts until
 // a write succeeds. f may be nil.
 func (f *FS) WriteQuorumLog(write func() error) error {

@@ -6,12 +6,14 @@ import (
 	"syscall"
 
 	"gregor/internal/files/osfile"
+	"gregor/internal/logapi/diskroom"
 )
 
 // The advice for each shortage.
 const (
 	FixDescriptors = "raise the limit of open files (ulimit -n, LimitNOFILE=), or lower max.connections"
 	FixInodes      = "remove files (see df -i), delete a topic, or enlarge the file system"
+	FixRoom        = "make room by deleting a topic or other files, or make the disk larger; the work then goes on by itself"
 )
 
 // minFree is about what a new partition needs. A failed creation gives back what it took, so the count is rarely 0.
@@ -47,6 +49,8 @@ func Explain(dir string, err error) error {
 // Fix returns the advice for an error that a shortage has caused, and otherwise "".
 func Fix(err error) string {
 	switch {
+	case diskroom.Lacks(err):
+		return FixRoom
 	case osfile.NoFiles(err):
 		return FixDescriptors
 	case errors.Is(err, osfile.ErrNoInodes):

@@ -75,6 +75,7 @@ func (s *Store) logDirOptions(plan *logPlan, metadataDir string) logdir.SetOptio
 			Offline:               s.logsFailed,
 			Checkpointed:          s.superviseDirs("checkpoints cannot be written, which slows the next start"),
 			Removed:               s.superviseDirs("the directories of deleted partitions cannot be removed"),
+			MoveWaits:             s.superviseDirs("a partition cannot be moved to another log directory"),
 		},
 	}
 }

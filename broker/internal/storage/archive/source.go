@@ -9,6 +9,7 @@ import (
 	"math"
 	"slices"
 
+	"gregor/internal/logapi/diskroom"
 	"gregor/internal/logapi/diskturn"
 	"gregor/log"
 	"gregor/log/batch"
@@ -24,6 +25,8 @@ type Source struct {
 	Check func() error
 	// Progress, if set, is called after each batch.
 	Progress func()
+	// Room, if set, is asked before records are written.
+	Room diskroom.Claim
 }
 
 // copyTo writes the batches of r to out, and verifies their checksums. r must end between two batches. The aborted

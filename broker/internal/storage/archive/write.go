@@ -14,6 +14,7 @@ import (
 
 	"github.com/klauspost/compress/zstd"
 
+	"gregor/internal/logapi/diskroom"
 	"gregor/log"
 	"gregor/log/vfs"
 )
@@ -171,6 +172,9 @@ func (f *Folder) write(ctx context.Context, src *Source, dir string, r Range) (_
 
 func (f *Folder) writeRecords(ctx context.Context, src *Source, s *Segment) (aborted []log.AbortedTxn, err error) {
 	s.StoredBytes, err = f.put(s.Path(), func(out io.Writer) (err error) {
+		if src.Room != nil {
+			out = diskroom.Writer(ctx, src.Room, out)
+		}
 		if s.Compression == None {
 			s.Content, aborted, err = src.copyTo(ctx, out, s.Range)
 			return err

@@ -6,8 +6,8 @@ import (
 	"slices"
 
 	"gregor/broker/internal/replication/replica"
+	"gregor/internal/invariants"
 	"gregor/log"
-	"gregor/log/vfs"
 )
 
 // deleteKey is the reason that deletions are logged with.
@@ -15,9 +15,9 @@ const deleteKey = "gregor.disk.delete.percent"
 
 // deletion is what one round of deleting leaves for the next.
 //
-// Deleted segments keep their space for file.delete.delay.ms, while a reader has them open, and as long as a snapshot
-// or a hard link refers to them. Going by free space alone would delete everything in the meantime. So deleted bytes
-// count as free until they are seen to come back, which is when the space used by anything but the logs shrinks.
+// Deleted segments keep their space as long as a snapshot or a hard link refers to them, which outlasts their entry in
+// the account. Going by free space alone would delete everything in the meantime. So deleted bytes count as free until
+// they are seen to come back, which is when the space used by anything but the logs and running jobs shrinks.
 type deletion struct {
 	unfreed int64  // deleted bytes whose space has not come back
 	others  int64  // the used bytes outside the logs, including unfreed
@@ -30,26 +30,30 @@ func (e *deletion) observe(others int64) {
 	e.others = others
 }
 
-// makeRoom deletes the oldest segments if the file system is above the delete watermark.
-func (d *disk) makeRoom(ctx context.Context, usage vfs.Usage, m marks) {
-	e := &d.deletion
+// makeRoom deletes the oldest segments if live data has taken the file system above the delete watermark.
+func (d *disk) makeRoom(ctx context.Context, a *account) {
+	e, usage, m := &d.deletion, a.usage, a.marks
 	if usage.Free >= m.delete {
 		*e = deletion{}
 		return
 	}
 	partitions := d.partitions()
-	others := usage.Total - usage.Free
+	others := usage.Total - usage.Free - a.working
 	for _, p := range partitions {
 		others -= p.Log.Size()
 	}
 	e.observe(others)
-	free := usage.Free + e.unfreed
+	leaving := max(e.unfreed, a.held+a.settling) // segments that were just deleted are in both
+	free := usage.Free + a.working + a.overhang() + leaving
 	if free >= m.delete {
 		return
 	}
-	if usage.Total-(e.others-e.unfreed) < m.delete {
+	if usage.Total-(e.others-leaving) < m.delete {
 		d.cannotDelete("files other than the logs fill it, so no segments are deleted; remove those files")
 		return
+	}
+	if invariants.Enabled {
+		a.assertMayDelete()
 	}
 	keepMs := d.guard.Settings().Disk.DeleteKeepMs
 	below := chooseOldest(d.candidates(ctx, partitions, keepMs), m.deleteUntil-free)
@@ -57,8 +61,9 @@ func (d *disk) makeRoom(ctx context.Context, usage vfs.Usage, m marks) {
 		d.deletedSegments.Add(int64(gone.Segments))
 		d.deletedBytes.Add(gone.Bytes)
 		e.unfreed, e.others = e.unfreed+gone.Bytes, e.others+gone.Bytes
+		free += gone.Bytes
 	}
-	if usage.Free+e.unfreed >= m.delete {
+	if free >= m.delete {
 		e.problem = ""
 	} else if ctx.Err() == nil {
 		d.cannotDelete("no more segments may be deleted; lower gregor.disk.delete.keep.ms or segment.bytes")

@@ -13,7 +13,7 @@ import (
 const rankAfter = 5 * time.Second
 
 func (d *disk) describeStop(usage vfs.Usage, m marks) {
-	if d.level == open {
+	if d.account.level == open {
 		d.stop = nil
 		return
 	}
@@ -33,9 +33,9 @@ func (d *disk) logLevel(was level, usage vfs.Usage) {
 			"resumes_at", bytesText(d.stop.ResumeFree), "largest_topics", d.stop.Largest(everyTopic))
 	}
 	switch {
-	case d.level == open:
+	case d.account.level == open:
 		logger.Info("the disk has enough space again: produce requests are accepted")
-	case d.level == copyingStopped && d.guard.Settings().InCluster():
+	case d.account.level == copyingStopped && d.guard.Settings().InCluster():
 		logger.Error("half of the disk's reserve is used: followers on it stop copying, except for internal topics")
 	}
 }

@@ -9,15 +9,13 @@ import (
 
 	"gregor/broker/config"
 	"gregor/broker/internal/core/diskwatch"
-	"gregor/broker/internal/core/setting"
 	"gregor/broker/internal/replication/replica"
+	"gregor/internal/invariants"
 	"gregor/log/vfs"
 )
 
-const (
-	// recheckAfter is how old a measurement may be to reject a write by it.
-	recheckAfter = 100 * time.Millisecond
-)
+// recheckAfter is how old a measurement may be to reject a write, or to give room to a job.
+const recheckAfter = 100 * time.Millisecond
 
 // disk is a file system with log directories.
 type disk struct {
@@ -32,68 +30,99 @@ type disk struct {
 	deletion  deletion  // belongs to the guard's goroutine
 	reclaimed time.Time // likewise
 
-	mu       sync.Mutex // guards what follows
-	conf     config.Disk
-	level    level
-	measured time.Time
-	ranked   time.Time
-	stop     *Stop // nil while level is open
+	mu        sync.Mutex // guards what follows
+	conf      config.Disk
+	account   account
+	counted   int64 // the budget when the account was last told of writes
+	removable map[*hold]struct{}
+	measured  time.Time
+	ranked    time.Time
+	stop      *Stop // nil while level is open
 }
 
 // admit returns nil if size bytes may be written by one who must stop at the given level.
 func (d *disk) admit(size int, stopsAt level) *Stop {
-	if d.stopped.Load() == nil && d.budget.Add(-int64(size)) >= 0 {
-		return nil
+	bytes := int64(size)
+	if d.stopped.Load() == nil {
+		if d.budget.Add(-bytes) >= 0 {
+			return nil
+		}
+		d.budget.Add(bytes) // they are not written before the measurement
 	}
 	d.mu.Lock()
 	defer d.mu.Unlock()
-	stale := d.budget.Load() < 0
-	if d.level >= stopsAt {
-		stale = time.Since(d.measured) > recheckAfter || d.conf != d.guard.Settings().Disk
-	} else if d.level != open {
-		stale = d.budget.Add(-int64(size)) < 0
+	if d.account.level >= stopsAt {
+		d.refreshLocked()
+	} else if d.budget.Load() < bytes {
+		d.measureAndWake()
 	}
-	if stale {
-		if usage, m := d.measureLocked(); usage.Free < max(m.delete, m.offload) {
-			d.guard.Wake()
-		}
-		d.budget.Add(-int64(size))
+	if d.account.level >= stopsAt {
+		return d.stop
 	}
-	if d.level < stopsAt {
-		return nil
-	}
-	return d.stop
+	d.budget.Add(-bytes)
+	return nil
 }
 
-func (d *disk) measure() (vfs.Usage, marks) {
+// refreshLocked brings the account up to date, with a new measurement if the last one is stale.
+func (d *disk) refreshLocked() {
+	if d.budget.Load() < 0 || time.Since(d.measured) > recheckAfter || d.conf != d.guard.Settings().Disk {
+		d.measureAndWake()
+	}
+	d.countWrites()
+}
+
+// countWrites tells the account what has been admitted since the last call. disk.mu must be held.
+func (d *disk) countWrites() {
+	left := d.budget.Load()
+	d.account.usage.Free -= d.counted - left
+	d.counted = left
+}
+
+// measureAndWake also calls the guard's goroutine if that may have to free space. disk.mu must be held.
+func (d *disk) measureAndWake() {
+	d.measureLocked()
+	mayFree := len(d.removable) > 0 || d.guard.offloads() || d.account.usage.Free < d.account.marks.delete
+	if mayFree && d.account.tight() {
+		d.guard.Wake()
+	}
+}
+
+// measure returns a copy of the account as of a new measurement.
+func (d *disk) measure() account {
 	d.mu.Lock()
 	defer d.mu.Unlock()
-	return d.measureLocked()
+	d.measureLocked()
+	return d.account
 }
 
 // measureLocked reads the free space and sets the level. A file system that cannot be measured has no watermarks.
-func (d *disk) measureLocked() (usage vfs.Usage, m marks) {
-	conf, current := d.guard.Settings().Disk, d.level
+func (d *disk) measureLocked() {
+	a := &d.account
+	conf, current := d.guard.Settings().Disk, a.level
 	if conf.StopPercent != d.conf.StopPercent || conf.StopFreeBytes != d.conf.StopFreeBytes {
 		current = open // raising the watermark takes effect at once, without the hysteresis
 	}
-	if !off(conf) {
-		usage = d.usage()
+	d.countWrites()
+	usage := d.usage()
+	d.conf, d.measured = conf, time.Now()
+	a.observe(usage, d.measured)
+	a.marks = marksOf(conf, usage.Total)
+	if invariants.Enabled {
+		a.assertBalanced()
 	}
-	m = marksOf(conf, usage.Total)
-	if setting.Tiering.Of(d.guard.Settings()) {
-		m.offload = max(2*m.resume, m.deleteUntil)
+	if !d.guard.started.Load() {
+		return // the topics are not known yet, and without a budget the first producer measures again
 	}
-	was := d.level
-	d.conf, d.level, d.measured = conf, m.levelAt(usage.Free, current), time.Now()
-	d.describeStop(usage, m)
+	d.budget.Add(a.marks.step - d.counted)
+	d.counted = a.marks.step
+	was := a.level
+	a.level = a.marks.levelAt(a.freeForProducers(), current)
+	d.describeStop(usage, a.marks)
 	d.stopped.Store(d.stop)
-	d.budget.Store(m.step)
-	if d.level != was {
+	if a.level != was {
 		d.reportLevel()
 		d.logLevel(was, usage)
 	}
-	return usage, m
 }
 
 func off(c config.Disk) bool { return c.StopPercent == 0 && c.DeletePercent == 0 }
@@ -114,7 +143,7 @@ func (d *disk) reportLevel() {
 	}
 	levels := [...]diskwatch.Level{open: diskwatch.Working, produceStopped: diskwatch.Full, copyingStopped: diskwatch.Stalled}
 	for _, dir := range d.dirs {
-		d.guard.LevelChanged(dir, levels[d.level])
+		d.guard.LevelChanged(dir, levels[d.account.level])
 	}
 }
 

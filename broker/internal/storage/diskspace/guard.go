@@ -2,18 +2,25 @@ package diskspace
 
 import (
 	"context"
+	"errors"
+	"fmt"
+	"io/fs"
 	"log/slog"
 	"path/filepath"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"gregor/broker/config"
 	"gregor/broker/internal/core/diskwatch"
 	"gregor/broker/internal/core/health"
 	"gregor/broker/internal/core/jobs"
+	"gregor/broker/internal/core/setting"
 	"gregor/broker/internal/core/shortage"
 	"gregor/broker/internal/replication/replica"
 	"gregor/broker/internal/storage/maintenance"
+	"gregor/internal/logapi/diskroom"
+	"gregor/log"
 	"gregor/log/vfs"
 )
 
@@ -42,27 +49,31 @@ type Config struct {
 // Guard applies the watermarks to the file systems of the log directories. A nil Guard admits everything.
 type Guard struct {
 	Config
-	disks []*disk
-	byDir map[string]*disk // by cleaned path
+	disks    []*disk
+	byDir    map[string]*disk // by cleaned path
+	byDevice map[uint64]*disk
 
+	started atomic.Bool
 	woken   chan struct{}
 	cancel  context.CancelFunc // nil before Start
 	running sync.WaitGroup
 }
 
-// New returns a guard that admits and rejects writes, but deletes nothing before Start.
+// New returns a guard that keeps the accounts of the disks. It stops no producer and deletes nothing before Start. The
+// directories need not exist yet.
 func New(c Config) *Guard {
-	g := &Guard{Config: c, byDir: make(map[string]*disk), woken: make(chan struct{}, 1)}
-	byDevice := make(map[uint64]*disk)
+	g := &Guard{
+		Config: c, byDir: make(map[string]*disk), byDevice: make(map[uint64]*disk), woken: make(chan struct{}, 1),
+	}
 	for _, dir := range c.Dirs {
 		device, known := DeviceOf(c.FS, dir)
-		d := byDevice[device]
+		d := g.byDevice[device]
 		if d == nil || !known {
-			d = &disk{guard: g}
+			d = &disk{guard: g, removable: make(map[*hold]struct{})}
 			g.disks = append(g.disks, d)
 		}
 		if known {
-			byDevice[device] = d
+			g.byDevice[device] = d
 		}
 		d.dirs = append(d.dirs, dir)
 		g.byDir[filepath.Clean(dir)] = d
@@ -70,22 +81,45 @@ func New(c Config) *Guard {
 	return g
 }
 
-// DeviceOf returns a number that directories on the same file system share.
+// AccountOf implements diskroom.Keeper.
+func (g *Guard) AccountOf(path string) diskroom.Account {
+	for dir := filepath.Clean(path); ; dir = filepath.Dir(dir) {
+		if d := g.byDir[dir]; d != nil {
+			return d
+		}
+		if dir == filepath.Dir(dir) {
+			break
+		}
+	}
+	if setting.DiskCapacity.Of(g.Settings()) > 0 {
+		return diskroom.Unlimited{} // the accounts are those of the log directories alone
+	}
+	if device, known := DeviceOf(g.FS, path); known && g.byDevice[device] != nil {
+		return g.byDevice[device]
+	}
+	return diskroom.Unlimited{}
+}
+
+// DeviceOf returns a number that directories on the same file system share. A directory that does not exist has the
+// number of the one in which it would be created.
 func DeviceOf(fsys vfs.FS, dir string) (device uint64, known bool) {
 	teller, ok := fsys.(vfs.DeviceTeller)
 	if !ok {
 		return 0, false
 	}
 	device, err := teller.Device(dir)
+	if parent := filepath.Dir(dir); errors.Is(err, fs.ErrNotExist) && parent != dir {
+		return DeviceOf(fsys, parent)
+	}
 	return device, err == nil
 }
 
 // Start starts the goroutine. It waits for the maintenance manager, which must know all keepers before anything goes.
 func (g *Guard) Start() {
-	g.Maintenance.SetFullDisks(g.rejects)
 	g.keepSpare() // before any measurement, or producers would be admitted to that space
 	ctx, cancel := context.WithCancel(context.Background())
 	g.cancel = cancel
+	g.started.Store(true)
 	g.running.Go(func() { g.run(ctx) })
 }
 
@@ -117,6 +151,19 @@ func (g *Guard) Admit(p *replica.Partition, size int) *Stop { return g.admit(p, 
 func (g *Guard) AdmitCopy(p *replica.Partition, size int) error {
 	if stop := g.admit(p, size, copyingStopped); stop != nil {
 		return stop.Err()
+	}
+	return nil
+}
+
+// AdmitRestored returns an error if a restore from the archive has to wait before it appends size bytes, so that it
+// neither stops producers nor has other records deleted. The error wraps log.ErrNoSpace, which clients retry.
+func (g *Guard) AdmitRestored(p *replica.Partition, size int) error {
+	if g == nil {
+		return nil
+	}
+	if room := p.Log.Room().Available(diskroom.Addition); room < int64(size) {
+		return fmt.Errorf("%w: the restore waits for room, because the broker's disk is close to a watermark and can "+
+			"spare only %s; delete a topic or make the disk larger", log.ErrNoSpace, bytesText(room))
 	}
 	return nil
 }
@@ -200,23 +247,31 @@ func (g *Guard) run(ctx context.Context) {
 
 // round frees what space it may, and reports whether the disk was above a watermark.
 func (d *disk) round(ctx context.Context) (alert bool) {
-	usage, m := d.measure()
-	if d.stopped.Load() != nil {
+	a := d.measure()
+	if a.tight() && d.RemoveDeleted() {
+		a = d.measure()
+	}
+	if d.RejectsProducers() {
 		d.reclaim(ctx)
 		if time.Since(d.reclaimed) >= reclaimInterval {
 			d.guard.Maintenance.RepeatCheck()
 			d.reclaimed = time.Now()
 		}
+		a = d.measure()
 	}
-	if alert = usage.Free < m.offload; alert {
-		more := d.offload(ctx, m.offload-usage.Free)
-		if usage, m = d.measure(); more && usage.Free < m.delete {
+	alert = a.tight() && d.guard.offloads()
+	if alert {
+		more := d.offload(ctx, a.marks.tight()-a.usage.Free)
+		a = d.measure()
+		if more && a.usage.Free < a.marks.delete {
 			return true // no record is given up for space that copies will free
 		}
 	}
-	d.makeRoom(ctx, usage, m)
-	return alert || d.stopped.Load() != nil || usage.Free < m.delete
+	d.makeRoom(ctx, &a)
+	return alert || d.stopped.Load() != nil || a.usage.Free < a.marks.delete
 }
+
+func (g *Guard) offloads() bool { return setting.Tiering.Of(g.Settings()) }
 
 // After each round, the goroutine sleeps for restFactor times the round's duration.
 const restFactor = 4
@@ -234,7 +289,7 @@ type Stats struct {
 func (g *Guard) Stats() (all []Stats) {
 	for _, d := range g.disks {
 		d.mu.Lock()
-		level := d.level
+		level := d.account.level
 		d.mu.Unlock()
 		all = append(all, Stats{
 			Dir: d.dirs[0], ProduceStopped: level >= produceStopped, CopyingStopped: level >= copyingStopped,

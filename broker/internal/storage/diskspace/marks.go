@@ -17,7 +17,6 @@ const (
 type marks struct {
 	stop, resume        int64
 	delete, deleteUntil int64
-	offload             int64 // below it, segments that the remote store has are deleted
 	step                int64 // the bytes that may be written without another measurement
 }
 
@@ -41,6 +40,13 @@ func marksOf(c config.Disk, total int64) (m marks) {
 	}
 	return m
 }
+
+// margin is how far the broker's own work stays from a watermark, which covers what is written between measurements.
+func (m marks) margin() int64 { return 2 * m.step }
+
+// tight is the free space below which the broker frees what costs nothing: the files that are deleted already, and the
+// local segments that the remote store has.
+func (m marks) tight() int64 { return max(2*m.resume, m.deleteUntil, 2*m.margin()) }
 
 // level is what a file system no longer takes.
 type level int32

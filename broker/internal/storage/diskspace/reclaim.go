@@ -4,7 +4,6 @@ import (
 	"context"
 	"slices"
 
-	"gregor/broker/internal/replication/replica"
 	"gregor/broker/internal/storage/maintenance"
 	"gregor/internal/files/spare"
 )
@@ -13,13 +12,8 @@ import (
 func (d *disk) reclaim(ctx context.Context) {
 	for batch := range slices.Chunk(d.partitions(), maintenance.FullDiskBatch) {
 		d.guard.Maintenance.Reclaim(ctx, batch)
+		d.RemoveDeleted()
 	}
-}
-
-// rejects reports whether the disk of p rejected producers at its last measurement.
-func (g *Guard) rejects(p *replica.Partition) bool {
-	d := g.diskOf(p)
-	return d != nil && d.stopped.Load() != nil
 }
 
 // keepSpare takes the space that deleting needs on a full disk, and replaces what it has used.

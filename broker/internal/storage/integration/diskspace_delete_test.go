@@ -73,6 +73,7 @@ func TestDeletedBytesCountUntilTheyAreFreed(t *testing.T) {
 	c := f.Dial()
 	segmented(c, "a", slices.Repeat([]time.Duration{9}, 16))
 	f.fill(805)
+	f.disk.keepRemoved(f.dir)
 	f.wantStarts("[4]", "a")
 	write(c, "a", 0, 0, 0)
 	f.wantStarts("[4]", "a")

@@ -25,28 +25,66 @@ const percent = 10_000
 // smallDisk makes each log directory a file system of its own, which holds its segments and other people's files.
 type smallDisk struct {
 	vfs.FS
-	mu     sync.Mutex
-	others map[string]int64
+	total    int64
+	beside   string // a folder that shares the disk, if any
+	mu       sync.Mutex
+	least    int64 // the least free space that was reported
+	others   map[string]int64
+	snapshot string // see keepRemoved
 }
 
-func newDisk() *smallDisk { return &smallDisk{FS: vfs.OS(), others: map[string]int64{}} }
+func newDisk() *smallDisk { return newDiskOf(100 * percent) }
+
+func newDiskOf(total int64) *smallDisk {
+	return &smallDisk{FS: vfs.OS(), total: total, least: total, others: map[string]int64{}}
+}
 
 func (d *smallDisk) Usage(dir string) (vfs.Usage, error) {
 	d.mu.Lock()
 	defer d.mu.Unlock()
-	return vfs.Usage{Total: 100 * percent, Free: 100*percent - d.others[dir] - segmentBytes(dir)}, nil
+	free := d.total - d.others[dir] - segmentBytes(dir)
+	if d.beside != "" {
+		free -= bytesOfFiles(d.beside, "")
+	}
+	d.least = min(d.least, free)
+	return vfs.Usage{Total: d.total, Free: free}, nil
+}
+
+// keepRemoved makes the segments in dir keep their space when they are removed, as a snapshot does.
+func (d *smallDisk) keepRemoved(dir string) {
+	d.mu.Lock()
+	defer d.mu.Unlock()
+	d.snapshot = dir
+}
+
+func (d *smallDisk) Remove(name string) error {
+	d.mu.Lock()
+	defer d.mu.Unlock()
+	if d.snapshot != "" {
+		d.others[d.snapshot] += segmentBytes(name)
+	}
+	return d.FS.Remove(name)
+}
+
+func (d *smallDisk) Device(string) (uint64, error) {
+	if d.beside == "" {
+		return 0, vfs.ErrUnsupported
+	}
+	return 1, nil
 }
 
 // fill sets the size of the other files so that this many tenths of a percent are in use.
 func (d *smallDisk) fill(dir string, permille int64) {
 	d.mu.Lock()
 	defer d.mu.Unlock()
-	d.others[dir] = permille*percent/10 - segmentBytes(dir)
+	d.others[dir] = permille*d.total/1000 - segmentBytes(dir)
 }
 
-func segmentBytes(dir string) (sum int64) {
+func segmentBytes(dir string) int64 { return bytesOfFiles(dir, ".log") }
+
+func bytesOfFiles(dir, partOfName string) (sum int64) {
 	_ = filepath.WalkDir(dir, func(_ string, e fs.DirEntry, err error) error {
-		if err == nil && strings.Contains(e.Name(), ".log") {
+		if err == nil && strings.Contains(e.Name(), partOfName) && !e.IsDir() {
 			if info, err := e.Info(); err == nil {
 				sum += info.Size()
 			}

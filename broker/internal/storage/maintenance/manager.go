@@ -40,7 +40,6 @@ type Manager struct {
 	localDue       signal // segments were copied to the remote store
 	sweepDue       signal // segments were deleted outside a check
 	retentionBegun atomic.Bool
-	fullDisks      atomic.Pointer[func(*replica.Partition) bool]
 	retention      *jobs.Job
 	sweeping       *jobs.Job
 	ticks          *jobs.Job
@@ -67,8 +66,11 @@ func New(
 		alteredDue:    newSignal(),
 		localDue:      newSignal(),
 		sweepDue:      sweepDue,
-		trims:         trims{changed: newSignal(), job: supervisor.Job(trimSpec()), all: make(map[*replica.Partition]*trimmed)},
-		started:       make(chan struct{}),
+		trims: trims{
+			changed: newSignal(), job: supervisor.Job(trimSpec()), supervisor: supervisor,
+			all: make(map[*replica.Partition]*trimmed),
+		},
+		started: make(chan struct{}),
 		cleaner: &cleaner{
 			catalog: catalog, settings: settings, logger: logger, now: now, policies: shared,
 			supervisor: supervisor,

@@ -11,14 +11,6 @@ import (
 // little space, which has to come back before the spare space is used up.
 const FullDiskBatch = 16
 
-// SetFullDisks sets the function that reports whether the disk of a partition rejects producers. It must not block.
-func (m *Manager) SetFullDisks(rejects func(*replica.Partition) bool) { m.fullDisks.Store(&rejects) }
-
-func (m *Manager) onFullDisk(p *replica.Partition) bool {
-	rejects := m.fullDisks.Load()
-	return rejects != nil && (*rejects)(p)
-}
-
 // Reclaim frees the space of records that are deleted already, for a disk that rejects producers. Otherwise a follower
 // would keep their segments until the next check, and an active segment would stay until it is full, which is never.
 func (m *Manager) Reclaim(ctx context.Context, partitions []*replica.Partition) {

@@ -184,15 +184,13 @@ func (m *Manager) advanceStarts(
 		m.retentionFailed(failures, p, err)
 		if e.due {
 			due = append(due, e)
-			m.pauseAfter(ctx, p, time.Since(began))
+			pauseAfter(ctx, p, time.Since(began))
 		}
-		if len(due) > FullDiskBatch && m.onFullDisk(p) {
+		if len(due) > FullDiskBatch && p.Log.Room().RejectsProducers() {
 			batch := due[:len(due)-1] // the caller learns from the last one that segments were deleted
 			m.deleteAll(ctx, batch, failures)
-			for _, e := range batch {
-				e.partition.Log.Sweep()
-			}
-			m.sweepDue.notify() // for the files that are not due yet
+			p.Log.Room().RemoveDeleted()
+			m.sweepDue.notify() // for the files on other disks
 			due = due[len(batch):]
 		}
 	})
@@ -251,7 +249,7 @@ func (m *Manager) deleteAll(ctx context.Context, due []expiry, failures map[*rep
 		deleted, err := m.deleteSegments(e)
 		m.retentionFailed(failures, e.partition, err)
 		done = append(done, deleted)
-		if !m.pauseAfter(ctx, e.partition, time.Since(began)) {
+		if !pauseAfter(ctx, e.partition, time.Since(began)) {
 			break
 		}
 	}
@@ -345,8 +343,8 @@ func (m *Manager) deleteSegments(e expiry) (Deletion, error) {
 }
 
 // pauseAfter is pause for work on p, unless its producers are rejected. They then wait for this very work.
-func (m *Manager) pauseAfter(ctx context.Context, p *replica.Partition, d time.Duration) bool {
-	if m.onFullDisk(p) {
+func pauseAfter(ctx context.Context, p *replica.Partition, d time.Duration) bool {
+	if p.Log.Room().RejectsProducers() {
 		return ctx.Err() == nil
 	}
 	return pause(ctx, d)

@@ -11,13 +11,16 @@ import (
 	"gregor/broker/internal/core/systemtopic"
 	"gregor/broker/internal/replication/replica"
 	"gregor/internal/limits/backoff"
+	"gregor/internal/logapi/diskroom"
 	"gregor/internal/logapi/erasure"
 )
 
 // Retention deletes whole segments, so a trim that ends inside one leaves records there. If that is the active segment,
 // as after a trim to the end, it is closed. Should it hold later records too, the next visit writes it again without
 // the trimmed ones, unless further trims have passed it. So a partition is rolled at most once in visitInterval however
-// often it is trimmed, and that rule copies no record twice.
+// often it is trimmed. A segment is copied a second time only if that frees more than it writes, or costs very little.
+//
+// A copy waits until the disk can spare its room. On a disk that rejects producers, one that frees space is made at once.
 
 const (
 	// trimDelay lets the trims of many partitions share a round.
@@ -27,13 +30,16 @@ const (
 	// maxRemainder is how much may be copied of a segment that was closed already, once trims have paused. That covers
 	// a trim to the end which a roll or a restart has overtaken.
 	maxRemainder = 16 << 20
-	noSegment    = -1
+	// smallRemainder is how much may be copied again and again.
+	smallRemainder = 256 << 10
+	noSegment      = -1
 )
 
 // trims has the partitions whose log starts have moved lately.
 type trims struct {
-	changed signal
-	job     *jobs.Job
+	changed    signal
+	job        *jobs.Job
+	supervisor *jobs.Supervisor
 
 	mu  sync.Mutex
 	all map[*replica.Partition]*trimmed
@@ -48,6 +54,8 @@ type trimmed struct {
 	start int64
 	// wasActive is the base offset of the segment that was active when the log start moved into it, or noSegment.
 	wasActive int64
+	// waiting reports that the copy does not fit on the disk. It is nil otherwise.
+	waiting *jobs.Job
 }
 
 func trimSpec() jobs.Spec {
@@ -70,6 +78,9 @@ func (m *Manager) StartMoved(p *replica.Partition) {
 		ts.changed.notify()
 	}
 	t.noticed = true
+	if p.Log.Room().RejectsProducers() && t.start != p.Log.StartOffset() {
+		t.due = time.Now()
+	}
 	if holder == active {
 		t.wasActive = active.Base()
 	}
@@ -89,6 +100,8 @@ type visit struct {
 	start     int64
 	// again says that the partition needs another visit, even if its start stays.
 	again bool
+	// shortage is the error of a copy that does not fit.
+	shortage error
 }
 
 // takeDue begins the visits that are due.
@@ -100,6 +113,7 @@ func (ts *trims) takeDue() (visits []*visit) {
 		switch {
 		case now.Before(t.due):
 		case !t.noticed || gone(p):
+			t.endWait()
 			delete(ts.all, p)
 		default:
 			v := &visit{partition: p, before: *t, start: p.Log.StartOffset()}
@@ -117,8 +131,25 @@ func (ts *trims) finish(visits []*visit) bool {
 	for _, v := range visits {
 		t := ts.all[v.partition]
 		t.noticed = t.noticed || v.again
+		if v.shortage == nil {
+			t.endWait()
+			continue
+		}
+		p := v.partition
+		if t.waiting == nil {
+			t.waiting = ts.supervisor.Job(trimSpec(), "topic", p.Topic.Name, "partition", p.Index)
+			t.waiting.Moot = func() bool { return gone(p) }
+		}
+		t.waiting.Report(v.shortage)
 	}
 	return len(ts.all) > 0
+}
+
+func (t *trimmed) endWait() {
+	if t.waiting != nil {
+		t.waiting.Report(nil)
+		t.waiting = nil
+	}
 }
 
 // runTrims visits the trimmed partitions until ctx ends. It sleeps while there are none.
@@ -182,15 +213,19 @@ func (v *visit) examine() (needsCopy bool, err error) {
 		return false, err
 	}
 	s, found, err := p.Log.Eraser().Trimmed()
-	switch {
-	case !found:
+	if !found {
 		return false, err
-	case s.Active:
-		v.again = true
-		return false, p.Log.Eraser().Roll(s.Base)
 	}
-	v.again = s.Base == v.before.wasActive || s.KeptBytes <= maxRemainder
-	return v.again && v.worthCopying(s), nil
+	pays := s.TrimmedBytes >= s.KeptBytes
+	urgent := pays && s.KeptBytes > 0 && p.Log.Room().RejectsProducers()
+	if s.Active {
+		v.again = true
+		err := p.Log.Eraser().Roll(s.Base)
+		return urgent && err == nil, err
+	}
+	mayRepeat := !s.Rewritten || pays || s.KeptBytes <= smallRemainder
+	v.again = urgent || s.Base == v.before.wasActive || (mayRepeat && s.KeptBytes <= maxRemainder)
+	return urgent || (v.again && v.worthCopying(s)), nil
 }
 
 // worthCopying leaves a segment alone that the next trims may pass anyway.
@@ -218,7 +253,12 @@ func (m *Manager) dropTrimmed(ctx context.Context, visits []*visit, failures map
 			done, err = p.Log.Eraser().DropTrimmed(ctx, v.start, bound)
 		}
 		if err != nil {
-			failures[p] = cmp.Or(failures[p], fmt.Errorf("removing the records below offset %d: %w", v.start, err))
+			err = fmt.Errorf("removing the records below offset %d: %w", v.start, err)
+		}
+		if diskroom.Lacks(err) {
+			v.shortage = err
+		} else if err != nil {
+			failures[p] = cmp.Or(failures[p], err)
 		}
 		if done {
 			m.trims.copied(v)

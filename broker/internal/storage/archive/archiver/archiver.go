@@ -13,6 +13,7 @@ import (
 	"gregor/broker/internal/replication/replica"
 	"gregor/broker/internal/storage/archive"
 	"gregor/broker/internal/storage/copier"
+	"gregor/internal/logapi/diskroom"
 	"gregor/internal/problem"
 	"gregor/log"
 	"gregor/log/vfs"
@@ -31,6 +32,7 @@ type Config struct {
 	Catalog        *replica.Catalog
 	Settings       *config.Server // only keys that cannot change are read
 	FS             vfs.FS
+	Accounts       diskroom.Keeper // for a folder on the disk of a log directory; may be nil
 	Broker         int32
 	Cluster        string
 	CheckRetention func() // must not block

@@ -14,6 +14,7 @@ import (
 	"gregor/broker/internal/storage/copier"
 	"gregor/broker/internal/storage/maintenance"
 	"gregor/internal/invariants"
+	"gregor/internal/logapi/diskroom"
 	"gregor/log"
 )
 
@@ -169,7 +170,10 @@ func (a *Archiver) store(ctx context.Context, j *job, r archive.Range) (*archive
 		Partition: p.Index, Partitions: len(t.Partitions()),
 	}
 	defer a.busy()()
-	source := archive.Source{Origin: origin, Log: p.Log, Check: check, Progress: j.supervised.Progress}
+	// Retention deletes the segment once it is archived, so either its space or that of a failed copy comes back.
+	room := diskroom.Of(a.config.Accounts, a.folder.Root).Open(diskroom.Replacement, j.segments[0].Bytes)
+	defer room.Free()
+	source := archive.Source{Origin: origin, Log: p.Log, Check: check, Progress: j.supervised.Progress, Room: room}
 	s, written, err := a.folder.Store(ctx, source, r)
 	if written {
 		a.config.Logger.Info("segment archived", "topic", t.Name, "partition", p.Index, "offsets", s.Range.String(),

@@ -1,0 +1,205 @@
+package diskspace
+
+import (
+	"log/slog"
+	"math/rand/v2"
+	"slices"
+	"sync"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"gregor/broker/config"
+	"gregor/broker/internal/replication/replica"
+	"gregor/internal/logapi/diskroom"
+	"gregor/internal/testkit/seedtest"
+	"gregor/log/vfs"
+)
+
+const modelBytes = 100 << 20
+
+// laggingFS is a file system that shows the space of removed files only after a lag.
+type laggingFS struct {
+	vfs.FS
+	lag time.Duration
+
+	mu      sync.Mutex
+	used    int64
+	removed []removal
+}
+
+func (f *laggingFS) Usage(string) (vfs.Usage, error) {
+	f.mu.Lock()
+	defer f.mu.Unlock()
+	for len(f.removed) > 0 && !time.Now().Before(f.removed[0].until) {
+		f.used -= f.removed[0].bytes
+		f.removed = f.removed[1:]
+	}
+	return vfs.Usage{Total: modelBytes, Free: modelBytes - f.used}, nil
+}
+
+func (f *laggingFS) write(bytes int64) {
+	f.mu.Lock()
+	defer f.mu.Unlock()
+	f.used += bytes
+}
+
+func (f *laggingFS) remove(bytes int64) {
+	f.mu.Lock()
+	defer f.mu.Unlock()
+	f.removed = append(f.removed, removal{bytes, time.Now().Add(f.lag)})
+}
+
+// model runs producers and jobs on one disk, and knows how much of it is live.
+type model struct {
+	*disk
+	t    *testing.T
+	fs   *laggingFS
+	live int64
+	jobs []*modelJob
+}
+
+type modelJob struct {
+	diskroom.Claim
+	use           diskroom.Use
+	size, written int64
+}
+
+func newModel(t *testing.T, lag time.Duration, deletePercent, live int64) *model {
+	settings := &config.Server{Disk: config.Disk{StopPercent: 97, StopFreeBytes: -1, DeletePercent: deletePercent}}
+	fsys := &laggingFS{lag: lag, used: live}
+	g := New(Config{
+		FS: fsys, Dirs: []string{"/d"}, Catalog: replica.NewCatalog(), Logger: slog.New(slog.DiscardHandler),
+		Settings: func() *config.Server { return settings },
+	})
+	g.started.Store(true)
+	return &model{disk: g.disks[0], t: t, fs: fsys, live: live}
+}
+
+// produce writes like a producer, and then does the part of the guard's round that frees deleted files.
+func (m *model) produce(bytes int64) (admitted bool) {
+	admitted = m.admit(int(bytes), produceStopped) == nil
+	if admitted {
+		m.fs.write(bytes)
+		m.live += bytes
+	}
+	if a := m.measure(); a.tight() {
+		m.RemoveDeleted()
+	}
+	return admitted
+}
+
+func (m *model) delete(bytes int64) {
+	m.live -= bytes
+	var entry diskroom.Entry
+	entry = m.Hold(bytes, func() {
+		entry.Free()
+		m.fs.remove(bytes)
+	})
+}
+
+// step lets a job write up to some bytes, and reports whether it has ended.
+func (m *model) step(j *modelJob, bytes int64) (ended bool) {
+	bytes = min(bytes, j.size-j.written)
+	if err := j.Take(m.t.Context(), bytes); err != nil {
+		j.Free()
+		m.fs.remove(j.written)
+		return true
+	}
+	m.fs.write(bytes)
+	if j.written += bytes; j.written < j.size {
+		return false
+	}
+	m.live += j.size
+	if j.use == diskroom.Replacement {
+		m.delete(j.size)
+	}
+	j.Keep()
+	return true
+}
+
+func (m *model) startJob(random *rand.Rand) {
+	j := &modelJob{use: diskroom.Use(random.IntN(2)), size: 1 + random.Int64N(m.live/2+1)}
+	j.Claim = m.Open(j.use, j.size)
+	if random.IntN(2) == 0 && j.Reserve(m.t.Context(), j.size) != nil {
+		j.Keep()
+		return
+	}
+	m.jobs = append(m.jobs, j)
+}
+
+func TestOnlyLiveDataReachesAWatermark(t *testing.T) {
+	for seed := range seedtest.RangeShort(t, 200, 20) {
+		synctest.Test(t, func(t *testing.T) {
+			random := seedtest.New(seed)
+			lag := []time.Duration{0, 5 * time.Second, 30 * time.Second}[random.IntN(3)]
+			m := newModel(t, lag, []int64{0, 60, 85}[random.IntN(3)], random.Int64N(modelBytes/2))
+			marks := m.measure().marks
+			limit := modelBytes - max(marks.stop, marks.delete)
+			for range 500 {
+				bytes := 1 + random.Int64N(marks.step/2)
+				switch n := random.IntN(20); {
+				case n == 0 && len(m.jobs) < 3:
+					m.startJob(random)
+				case n == 1:
+					m.delete(random.Int64N(m.live/20 + 1))
+				case n < 10 && m.live+bytes < limit-marks.step && !m.produce(bytes):
+					t.Fatalf("seed %d: a producer was stopped with %d live bytes: %+v", seed, m.live, m.measure())
+				}
+				m.jobs = slices.DeleteFunc(m.jobs, func(j *modelJob) bool { return m.step(j, random.Int64N(modelBytes/50)) })
+				if a := m.measure(); a.usage.Free+a.passing() < a.marks.delete || a.usage.Free < marks.stop/2 {
+					t.Fatalf("seed %d: the disk is too full for %d live bytes: %+v", seed, m.live, a)
+				}
+				time.Sleep(time.Duration(random.IntN(2000)) * time.Millisecond)
+			}
+			for _, j := range m.jobs {
+				j.Keep()
+			}
+			m.RemoveDeleted()
+			time.Sleep(settleTime)
+			if a := m.measure(); a.passing() != 0 || a.reserved != 0 || a.adding != 0 {
+				t.Errorf("seed %d: the account of an idle disk is %+v", seed, a)
+			}
+		})
+	}
+}
+
+func TestAJobGivesWayToProducers(t *testing.T) {
+	m := newModel(t, 0, 0, modelBytes/2)
+	j := &modelJob{Claim: m.Open(diskroom.Replacement, 0), size: modelBytes * 4 / 10}
+	if err := j.Reserve(t.Context(), j.size); err != nil {
+		t.Fatal(err)
+	}
+	for ended := false; !ended; ended = m.step(j, 100<<10) {
+		if !m.produce(100 << 10) {
+			t.Fatalf("a producer was stopped: %+v", m.measure())
+		}
+	}
+	if j.written == j.size {
+		t.Error("the job has kept its reservation")
+	}
+}
+
+func TestProducersStopIfPassingUseStays(t *testing.T) {
+	m := newModel(t, 0, 0, modelBytes/2)
+	m.Hold(modelBytes/2, nil)
+	for m.produce(100 << 10) {
+	}
+	if a := m.measure(); a.usage.Free < a.marks.stop/2-a.marks.step || a.usage.Free > a.marks.stop/2 {
+		t.Errorf("producers were stopped with %d bytes free, want half of %d", a.usage.Free, a.marks.stop)
+	}
+}
+
+func TestAJobWaitsForTheSpaceOfRemovedFiles(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		m := newModel(t, 30*time.Second, 0, modelBytes*9/10)
+		m.delete(modelBytes / 2)
+		if err := m.Open(diskroom.Replacement, 0).Reserve(t.Context(), modelBytes/2); err != nil {
+			t.Error(err)
+		}
+		err := m.Open(diskroom.Replacement, 0).Reserve(t.Context(), modelBytes/2)
+		if !diskroom.Lacks(err) {
+			t.Errorf("the same room was given twice: %v", err)
+		}
+	})
+}
