@@ -46,7 +46,7 @@ func (b *instance) startRecords(ctx context.Context, s *services) error {
 }
 
 func (b *instance) serveProduce(s *services) *produce.Handler {
-	s.server.limits.Spill.Follow(b.store.Dirs)
+	s.server.limits.Spill.Follow(b.store.Dirs, s.storage.disks)
 	handler := produce.New(produce.Config{
 		Catalog:      b.replicas.Catalog(),
 		Brokers:      b.leaderHints(),

@@ -146,6 +146,7 @@ func (b *instance) startFetchers(fence *controlapi.Fence, repairer *repair.Repai
 		StartMoved:  b.maintenance.StartMoved,
 		Arbiter:     repairer,
 		Keeper:      b.store.Ledger,
+		Jobs:        b.jobs,
 		Settings:    b.settings.Current,
 		Logger:      b.logger,
 	})

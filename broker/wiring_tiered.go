@@ -98,6 +98,7 @@ func (b *instance) startTiered(ctx context.Context, s *services) (err error) {
 	}
 	if objects, ok := s.tiered.bucket.(*bucket.Bucket); ok {
 		objects.TakeTurns(b.store.Dirs.DiskOf)
+		objects.AskForRoom(s.storage.disks)
 	}
 	own := owner.Config{
 		Store: s.tiered.bucket, Location: setting.RemoteStore.Of(b.conf), Tree: b.store.Tree, ClusterID: b.ClusterID(),
@@ -127,8 +128,9 @@ func (b *instance) startTiered(ctx context.Context, s *services) (err error) {
 	s.storage.scrubber.VerifyRemote = s.tiered.service.Verify
 	reading := reader.Config{
 		Store: s.tiered.store, Segments: reader.SegmentsOf(s.tiered.service), Dir: b.conf.LogDirs[0],
-		FS:   diskturn.FS(b.fs, diskturn.Consumers, b.store.Dirs.DiskOf),
-		Room: s.storage.disks.RoomOn, Settings: b.settings.Current, Logger: b.logger,
+		FS:      diskturn.FS(b.fs, diskturn.Consumers, b.store.Dirs.DiskOf),
+		Account: s.storage.disks.AccountOf(b.conf.LogDirs[0]), Room: s.storage.disks.RoomOn,
+		Settings: b.settings.Current, Logger: b.logger,
 	}
 	b.testHook.Visit(&reading)
 	s.tiered.reader = reader.New(reading)

@@ -130,7 +130,7 @@ func (h busyDiskHandler) DiskOf(string) *diskturn.Disk {
 
 func (h busyDiskHandler) SpillArea() *spill.Area {
 	area := h.spillingHandler.SpillArea()
-	area.Follow(h)
+	area.Follow(h, nil)
 	return area
 }
 

@@ -25,7 +25,8 @@ func mayImport() map[string][]string {
 			"internal/limits", "internal/logapi/tierlog", "internal/protocol", "internal/schema"},
 		"internal/testkit": {"broker/peers", "internal/admin/inventory", "internal/problem", "internal/protocol", "log/batch"},
 
-		"internal/limits/spill": {"internal/logapi/diskturn", "log/vfs"}, // its files share a disk with the logs
+		// Its files share a disk with the logs.
+		"internal/limits/spill": {"internal/logapi/diskroom", "internal/logapi/diskturn", "log/vfs"},
 
 		"broker": {"broker", "wire", "log", "internal/admin/declared", "internal/logapi/diskturn", "internal/login",
 			"internal/problem"},

@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"sync/atomic"
 
+	"gregor/internal/logapi/diskroom"
 	"gregor/internal/logapi/diskturn"
 )
 
@@ -18,7 +19,12 @@ type Area struct {
 	// Dirs are the directories to try. They should be on disks.
 	Dirs []string
 
-	disks atomic.Pointer[Disks]
+	disks atomic.Pointer[followed]
+}
+
+type followed struct {
+	Disks
+	accounts diskroom.Keeper
 }
 
 // Disks are the log directories of a broker.
@@ -30,10 +36,10 @@ type Disks interface {
 }
 
 // Follow replaces Dirs with the directories that are usable at each allocation, and makes buffers take turns on their
-// disks. The Area may already be in use.
-func (a *Area) Follow(disks Disks) {
+// disks. They count as passing use in accounts, which may be nil. The Area may already be in use.
+func (a *Area) Follow(disks Disks, accounts diskroom.Keeper) {
 	if a != nil {
-		a.disks.Store(&disks)
+		a.disks.Store(&followed{disks, accounts})
 	}
 }
 
@@ -49,16 +55,22 @@ func (a *Area) AllocateIfFree(size int, free int64) (buffer *Buffer, err error) 
 	dirs := a.Dirs
 	disks := a.disks.Load()
 	if disks != nil {
-		dirs = (*disks).Usable()
+		dirs = disks.Usable()
 	}
 	err = errors.New("no log directory is online")
 	for _, dir := range dirs {
+		var room diskroom.Entry = diskroom.Unlimited{}
+		if disks != nil {
+			room = diskroom.Of(disks.accounts, dir).Hold(int64(size), nil)
+		}
 		if buffer, err = mapFile(dir, size, free); err != nil {
+			room.Keep() // nothing was written, so no space will come back
 			continue
 		}
+		buffer.room = room
 		buffer.cached = cachedFactor * a.HeapBytes
 		if disks != nil && buffer.file != nil {
-			buffer.disk = (*disks).DiskOf(dir)
+			buffer.disk = disks.DiskOf(dir)
 		}
 		return buffer, nil
 	}

@@ -17,7 +17,7 @@ func (d *oneDisk) DiskOf(string) *diskturn.Disk { return &d.disk }
 func TestOfflineDirectoryIsNotUsed(t *testing.T) {
 	area := &Area{Dirs: []string{t.TempDir()}}
 	disks := &oneDisk{}
-	area.Follow(disks)
+	area.Follow(disks, nil)
 	if _, err := area.Allocate(1 << 20); err == nil {
 		t.Fatal("got a buffer while the only directory is offline")
 	}

@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"time"
 
+	"gregor/internal/logapi/diskroom"
 	"gregor/internal/logapi/diskturn"
 	"gregor/log/vfs"
 )
@@ -17,6 +18,7 @@ type Buffer struct {
 	Bytes []byte
 
 	file    vfs.File
+	room    diskroom.Entry
 	disk    *diskturn.Disk // nil: the buffer takes no turns
 	written int            // bytes that have been sent to the disk
 	cached  int            // bytes that the page cache is expected to have room for

@@ -20,7 +20,7 @@ func TestBufferTakesTurnsOnlyBesideProducers(t *testing.T) {
 		t.Setenv("TMPDIR", "/var/tmp") // the usual one may be in memory
 	}
 	area, disks := &Area{HeapBytes: size / 4}, &oneDisk{online: []string{t.TempDir()}}
-	area.Follow(disks)
+	area.Follow(disks, nil)
 	inTurns := func() int64 { return disks.disk.Stats().Bytes[diskturn.Spill] }
 	b, err := area.Allocate(size)
 	if err != nil {

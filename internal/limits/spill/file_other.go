@@ -7,4 +7,4 @@ func mapFile(_ string, size int, _ int64) (*Buffer, error) {
 }
 
 // Free leaves the buffer to the garbage collector.
-func (b *Buffer) Free() {}
+func (b *Buffer) Free() { b.room.Keep() }

@@ -18,6 +18,7 @@ import (
 	"gregor/broker/internal/tiered/layout"
 	"gregor/broker/internal/tiered/objectstore"
 	"gregor/broker/meta"
+	"gregor/internal/logapi/diskroom"
 	"gregor/internal/logapi/tierlog"
 	"gregor/internal/problem/advice"
 	"gregor/log"
@@ -129,6 +130,12 @@ func (s source) plan(ctx context.Context, id target) (*seed.Plan, error) {
 
 // replace gives a log the records of a plan, and what complete, unless it is nil, appends to them.
 func (r *Refiller) replace(ctx context.Context, s source, t target, p *seed.Plan, complete func(*log.Log) error) error {
+	size := p.Extents(p.LocalStart()).Bytes()
+	room := t.log.Room().Open(diskroom.Rescue, size) // a refill that gave way to producers would lose records
+	defer room.Keep()
+	if err := room.Reserve(ctx, size); err != nil {
+		return err
+	}
 	rebuild, err := t.follower.Rebuild(0)
 	if err != nil {
 		return err
@@ -138,7 +145,9 @@ func (r *Refiller) replace(ctx context.Context, s source, t target, p *seed.Plan
 	if err != nil {
 		return err
 	}
-	if err := extents.Download(ctx, s.store, []extents.Target{w.Target()}, nil); err != nil {
+	written := func(bytes int64) { _ = room.Take(ctx, bytes) } // if the disk is full, the next write says so
+	if err := extents.Download(ctx, s.store, []extents.Target{w.Target()}, written); err != nil {
+		room.Free()
 		return err
 	}
 	if err := w.Finish(); err != nil {

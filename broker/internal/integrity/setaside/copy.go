@@ -1,6 +1,7 @@
 package setaside
 
 import (
+	"context"
 	"crypto/sha256"
 	"errors"
 	"fmt"
@@ -8,9 +9,9 @@ import (
 	"io/fs"
 	"math"
 	"path/filepath"
-	"syscall"
 
 	"gregor/internal/files/atomicfile"
+	"gregor/internal/logapi/diskroom"
 	"gregor/internal/logapi/kept"
 	"gregor/log"
 	"gregor/log/logdir"
@@ -93,7 +94,7 @@ func sizeBelow(slice *log.Slice, offset int64) (size, next int64, err error) {
 	return size, next, nil
 }
 
-// writeFile leaves what an earlier attempt has completed, and never takes the last free space.
+// writeFile leaves what an earlier attempt has completed, and never takes space that producers need.
 func writeFile(fsys vfs.FS, path string, content *io.SectionReader) error {
 	dir, temporary := filepath.Dir(path), path+".tmp"
 	if info, err := fsys.Stat(path); err == nil && info.Size() >= content.Size() {
@@ -102,11 +103,14 @@ func writeFile(fsys vfs.FS, path string, content *io.SectionReader) error {
 	if err := fsys.RemoveAll(temporary); err != nil {
 		return err
 	}
-	if usage, err := fsys.Usage(dir); err == nil && int64(usage.Free/2) < content.Size() {
-		return &fs.PathError{Op: "write", Path: path, Err: syscall.ENOSPC}
+	// The log gives these records up once they are copied, so either their space or that of a failed copy comes back.
+	ctx, room := context.Background(), diskroom.Of(fsys, dir).Open(diskroom.Replacement, content.Size())
+	defer room.Free()
+	if err := room.Reserve(ctx, content.Size()); err != nil {
+		return &fs.PathError{Op: "write", Path: path, Err: err}
 	}
 	err := atomicfile.ReplaceWith(fsys, path, func(out vfs.File) error {
-		_, err := io.CopyN(io.NewOffsetWriter(out, 0), content, content.Size())
+		_, err := io.CopyN(diskroom.Writer(ctx, room, io.NewOffsetWriter(out, 0)), content, content.Size())
 		return errors.Join(err, out.Sync())
 	})
 	if err != nil {

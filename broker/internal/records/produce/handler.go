@@ -310,6 +310,11 @@ func (h *Handler) checkWritable(p *replica.Partition, size int, acksAll bool, se
 			return err
 		}
 	}
+	if p.Topic.Config().Restoring {
+		if err := h.config.Disks.AdmitRestored(p, size); err != nil {
+			return err
+		}
+	}
 	switch stop := h.config.Disks.Admit(p, size); {
 	case stop == nil:
 		return nil

@@ -12,6 +12,7 @@ import (
 
 	"gregor/broker/internal/replication/fetchclient"
 	"gregor/internal/limits/backoff"
+	"gregor/internal/logapi/diskroom"
 	"gregor/internal/logapi/tierlog"
 	"gregor/log"
 	"gregor/log/batch"
@@ -42,7 +43,9 @@ type copier struct {
 	committed  int64            // no fetch offset below it gets the replica into the ISR
 	expired    int64            // see protocol.ExpiredBelowTag
 	rebuilding bool
-	rebuild    *log.Rebuild // nil until the first batch shows where it starts
+	rebuild    *log.Rebuild   // nil until the first batch shows where it starts
+	room       diskroom.Claim // of rebuild
+	replaced   int64          // how much more of rebuild only replaces bytes of the old log
 }
 
 // hasGap reports whether compaction may have removed something from records that are to follow the log end. A
@@ -143,6 +146,11 @@ func (c *copier) run(ctx context.Context) error {
 
 // step copies one response, and reports whether the fetcher can take over again.
 func (c *copier) step(ctx context.Context) (done bool, err error) {
+	if c.rebuild != nil {
+		if err := c.takeRoom(0); err != nil { // the copy also gives way while it waits for the leader
+			return false, err
+		}
+	}
 	if c.conn == nil {
 		return false, asConnectionError(c.connect(ctx))
 	}
@@ -294,6 +302,9 @@ func (c *copier) append(records []byte, base, end int64, epochs []log.EpochStart
 	if err := c.open(min(base, c.start)); err != nil { // the leader's log start may lie inside its first batch
 		return err
 	}
+	if err := c.takeRoom(int64(len(records))); err != nil {
+		return err
+	}
 	to := c.rebuild.Follower
 	if err := to.ExpectCompacted(end, epochs); err != nil {
 		return err
@@ -307,16 +318,33 @@ func (c *copier) append(records []byte, base, end int64, epochs []log.EpochStart
 
 // open creates the new log, unless it exists.
 func (c *copier) open(start int64) (err error) {
-	switch {
-	case c.rebuild != nil:
-	case c.seed == nil:
-		c.rebuild, err = c.p.follower.Rebuild(start)
-	default:
-		if c.rebuild, err = c.p.follower.Rebuild(c.seed.Start); err == nil {
-			err = c.rebuild.Log.Tier().Seed(*c.seed)
-		}
+	if c.rebuild != nil {
+		return nil
 	}
-	return err
+	if c.seed != nil {
+		start = c.seed.Start
+	}
+	if c.rebuild, err = c.p.follower.Rebuild(start); err != nil {
+		return err
+	}
+	use := diskroom.Replacement
+	if c.p.Topic.Internal {
+		use = diskroom.Rescue // groups and transactions may need this replica
+	}
+	c.replaced = c.p.Log.Size()
+	c.room = c.p.Log.Room().Open(use, c.replaced)
+	if c.seed != nil {
+		return c.rebuild.Log.Tier().Seed(*c.seed)
+	}
+	return nil
+}
+
+// takeRoom asks for room for the next bytes of the new log. What exceeds the size of the old log is live data, like
+// any other records of a follower, so only AdmitCopy limits it.
+func (c *copier) takeRoom(bytes int64) error {
+	bytes = min(bytes, c.replaced)
+	c.replaced -= bytes
+	return c.room.Take(c.interrupted, bytes)
 }
 
 // install replaces the old log with the new one.
@@ -328,6 +356,7 @@ func (c *copier) install() error {
 		return err
 	}
 	isNew := c.seed != nil && c.p.Log.StartOffset() == c.p.Log.EndOffset()
+	c.room.Free() // the old log is at least that large
 	if err := c.rebuild.Install(); err != nil {
 		return err
 	}
@@ -352,6 +381,7 @@ func (c *copier) install() error {
 // discard ends a rebuild.
 func (c *copier) discard() {
 	if c.rebuild != nil {
+		c.room.Free()
 		c.rebuild.Discard()
 	}
 	c.rebuild, c.rebuilding = nil, false

@@ -5,6 +5,9 @@ import (
 	"fmt"
 	"path/filepath"
 	"time"
+
+	"gregor/broker/internal/core/jobs"
+	"gregor/internal/logapi/diskroom"
 )
 
 // jobsPerDisk bounds the truncations that one fetcher runs at a time in a log directory.
@@ -47,6 +50,7 @@ func (p *partition) endWait() {
 
 // diskDone continues after a sync or a truncation.
 func (f *fetcher) diskDone(ctx context.Context, p *partition, err error) {
+	f.reportRoom(p, err)
 	switch {
 	case p.dropped:
 	case err != nil:
@@ -55,6 +59,22 @@ func (f *fetcher) diskDone(ctx context.Context, p *partition, err error) {
 	default:
 		f.resume(ctx, p)
 	}
+}
+
+// reportRoom makes it a problem if a rebuild, or the copy of records that a truncation removes, keeps waiting for room.
+func (f *fetcher) reportRoom(p *partition, err error) {
+	if !diskroom.Lacks(err) {
+		if p.awaitsRoom != nil {
+			p.awaitsRoom.Forget()
+		}
+		return
+	}
+	if p.awaitsRoom == nil {
+		spec := jobs.Spec{Symptom: "a replica cannot follow its leader", Quiet: jobs.ClusterGrace}
+		p.awaitsRoom = f.Jobs.Job(spec, "partition", p.ID())
+		p.awaitsRoom.Moot = func() bool { return p.Topic.Deleted() || p.Leadership().Follower != p.follower }
+	}
+	p.awaitsRoom.Report(err)
 }
 
 // inBackground runs a job that syncs files, and posts its result as an event.

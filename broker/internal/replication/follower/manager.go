@@ -9,6 +9,7 @@ import (
 
 	"gregor/broker/config"
 	"gregor/broker/internal/core/cluster"
+	"gregor/broker/internal/core/jobs"
 	"gregor/broker/internal/core/throttle"
 	"gregor/broker/internal/replication/replica"
 	"gregor/broker/peers"
@@ -31,6 +32,7 @@ type Config struct {
 	Arbiter    Arbiter
 	Keeper     Keeper
 	Settings   func() *config.Server
+	Jobs       *jobs.Supervisor
 	Logger     *slog.Logger
 }
 

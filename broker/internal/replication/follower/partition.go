@@ -10,6 +10,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kerr"
 
+	"gregor/broker/internal/core/jobs"
 	"gregor/broker/internal/replication/election"
 	"gregor/broker/internal/replication/fetchclient"
 	"gregor/broker/internal/replication/replica"
@@ -51,6 +52,7 @@ type partition struct {
 	retry       fetchclient.Backoff
 	due         time.Time
 	movedAt     time.Time // when it came from another fetcher
+	awaitsRoom  *jobs.Job // nil until the disk could not spare room for it
 
 	// lastResponseBytes is the size of all records in the last response that has named the partition.
 	lastResponseBytes int

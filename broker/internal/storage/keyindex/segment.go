@@ -1,6 +1,7 @@
 package keyindex
 
 import (
+	"context"
 	"errors"
 	"fmt"
 	"io/fs"
@@ -9,6 +10,7 @@ import (
 	"sync/atomic"
 	"time"
 
+	"gregor/internal/logapi/diskroom"
 	"gregor/internal/logapi/diskturn"
 	"gregor/log"
 	"gregor/log/vfs"
@@ -147,6 +149,11 @@ func (x *segmentIndex) extend(b *builder, keep chunks) error {
 	}
 	if x.log.SegmentAt(x.id.Base()) != x.id {
 		return errGone
+	}
+	room := x.log.Room().Open(diskroom.Addition, 0)
+	defer room.Keep()
+	if err := room.Take(context.Background(), int64(len(encoded))); err != nil {
+		return err
 	}
 	x.publish(keep)
 	if err := x.write(encoded, s.at); err != nil {

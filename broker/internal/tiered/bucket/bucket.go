@@ -10,6 +10,7 @@ import (
 
 	"gregor/broker/internal/core/setting"
 	"gregor/broker/internal/tiered/objectstore"
+	"gregor/internal/logapi/diskroom"
 	"gregor/internal/logapi/diskturn"
 	"gregor/log/vfs"
 )
@@ -58,6 +59,13 @@ func OpenFolder(fsys vfs.FS, dir string) *Bucket {
 func (b *Bucket) TakeTurns(diskOf func(path string) *diskturn.Disk) {
 	if f, ok := b.Store.(*folder); ok {
 		f.diskOf.Store(&diskOf)
+	}
+}
+
+// AskForRoom makes a folder that shares a disk with the logs ask its account before it stores an object.
+func (b *Bucket) AskForRoom(accounts diskroom.Keeper) {
+	if f, ok := b.Store.(*folder); ok {
+		f.accounts.Store(&accounts)
 	}
 }
 

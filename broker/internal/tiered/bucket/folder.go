@@ -15,6 +15,7 @@ import (
 
 	"gregor/broker/internal/tiered/objectstore"
 	"gregor/internal/files/ownership"
+	"gregor/internal/logapi/diskroom"
 	"gregor/internal/logapi/diskturn"
 	"gregor/log/vfs"
 )
@@ -33,6 +34,7 @@ type folder struct {
 	abandoned atomic.Int32
 	blocks    sync.Pool
 	diskOf    atomic.Pointer[func(path string) *diskturn.Disk] // see Bucket.TakeTurns
+	accounts  atomic.Pointer[diskroom.Keeper]                  // see Bucket.AskForRoom
 }
 
 // inTurn returns a file of the folder that yields to the logs on the same disk, if there are any.

@@ -17,6 +17,7 @@ import (
 	"time"
 
 	"gregor/broker/internal/tiered/objectstore"
+	"gregor/internal/logapi/diskroom"
 	"gregor/log/vfs"
 )
 
@@ -26,6 +27,9 @@ const (
 	uploadPrefix = ".upload+"
 	// syncBytes keeps each sync short enough to count as progress.
 	syncBytes = 16 << 20
+	// smallObjectBytes is the size up to which an object is stored without asking for room. The backup has to write such
+	// objects before it can delete others.
+	smallObjectBytes = 64 << 10
 )
 
 func uploadName(key string) string {
@@ -37,7 +41,7 @@ func (f *folder) Put(ctx context.Context, key string, body io.Reader, size int64
 	done := make(chan error, 1)
 	go func() {
 		done <- f.run(ctx, key, func(w *watchdog) error {
-			return f.store(w, key, uploadName(key)+rand.Text(), func(file vfs.File) error { return f.fill(w, file, r, size) })
+			return f.upload(w, key, r, size)
 		})
 		r.Close()
 	}()
@@ -46,6 +50,25 @@ func (f *folder) Put(ctx context.Context, key string, body io.Reader, size int64
 	_, err := io.CopyBuffer(pipe, io.LimitReader(body, size), block[:])
 	pipe.CloseWithError(cmp.Or(err, io.ErrUnexpectedEOF))
 	return <-done
+}
+
+// upload stores an object, unless the folder shares a disk with the logs and that disk cannot spare the room.
+func (f *folder) upload(w *watchdog, key string, body io.Reader, size int64) error {
+	var room diskroom.Claim = diskroom.Unlimited{}
+	if accounts := f.accounts.Load(); accounts != nil && size > smallObjectBytes {
+		room = (*accounts).AccountOf(f.root).Open(diskroom.Addition, size)
+	}
+	defer room.Keep()
+	if err := room.Reserve(w.ctx, size); err != nil {
+		return fmt.Errorf("storing an object in %s: %w", f.root, err)
+	}
+	return f.store(w, key, uploadName(key)+rand.Text(), func(file vfs.File) error {
+		err := f.fill(w, file, io.TeeReader(body, diskroom.Writer(w.ctx, room, io.Discard)), size)
+		if err != nil {
+			room.Free()
+		}
+		return err
+	})
 }
 
 func (f *folder) Create(ctx context.Context, key string, data []byte) error {

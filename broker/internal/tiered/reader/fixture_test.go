@@ -22,6 +22,7 @@ import (
 	"gregor/broker/internal/tiered/layout"
 	"gregor/broker/internal/tiered/layout/layouttest"
 	"gregor/broker/internal/tiered/objectstore"
+	"gregor/internal/logapi/diskroom"
 	"gregor/log/batch"
 	"gregor/log/vfs"
 	"gregor/log/vfs/crashfs"
@@ -77,7 +78,8 @@ func (f *fixture) restart() {
 	}
 	f.Reader = New(Config{
 		Store: f.store, Segments: catalog(f.stored), FS: sizedDisk{f.disk}, Dir: "/data", Logger: slog.New(slog.DiscardHandler),
-		Room: func(vfs.Usage) int64 { return f.room.Load() }, Settings: func() *config.Server { return &f.settings },
+		Account: diskroom.Unlimited{},
+		Room:    func(vfs.Usage) int64 { return f.room.Load() }, Settings: func() *config.Server { return &f.settings },
 	})
 }
 

@@ -21,6 +21,7 @@ import (
 	"gregor/broker/internal/tiered/objectstore"
 	"gregor/internal/files/osfile"
 	"gregor/internal/limits/lru"
+	"gregor/internal/logapi/diskroom"
 	"gregor/log"
 	"gregor/log/vfs"
 )
@@ -52,6 +53,7 @@ type Config struct {
 	// Dir is where chunks are kept, and Room returns the bytes that its disk takes below the stop watermark.
 	Dir      string
 	Room     func(vfs.Usage) int64
+	Account  diskroom.Account // of that disk
 	Settings func() *config.Server
 	Logger   *slog.Logger
 }

@@ -6,11 +6,13 @@ import (
 	"io"
 	"io/fs"
 	"path/filepath"
+	"sync"
 	"sync/atomic"
 	"time"
 
 	"gregor/broker/internal/core/loglimit"
 	"gregor/broker/internal/core/setting"
+	"gregor/internal/logapi/diskroom"
 	"gregor/log/vfs"
 )
 
@@ -34,6 +36,7 @@ type space struct {
 	limit    atomic.Int64
 	inMemory atomic.Bool
 	onDisk   atomic.Int64 // the bytes of the open files
+	entries  sync.Map     // from each of those files to its diskroom.Entry
 	failed   atomic.Pointer[time.Time]
 	warnings loglimit.Limiter
 	naming   chan struct{} // has an element while a file has its name
@@ -90,6 +93,7 @@ func (s *space) create(size int64) vfs.File {
 		file, err := s.createUnnamed()
 		if err == nil {
 			s.onDisk.Add(size)
+			s.entries.Store(file, s.config.Account.Hold(size, nil))
 			return file
 		}
 		s.avoidDisk(err)
@@ -116,7 +120,8 @@ func (s *space) createUnnamed() (vfs.File, error) {
 }
 
 func (s *space) discard(file vfs.File, size int64) {
-	if !isInMemory(file) {
+	if entry, onDisk := s.entries.LoadAndDelete(file); onDisk {
+		entry.(diskroom.Entry).Free()
 		s.onDisk.Add(-size)
 	}
 	_ = file.Close() // nothing in it is needed
