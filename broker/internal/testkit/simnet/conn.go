@@ -2,9 +2,12 @@ package simnet
 
 import (
 	"bytes"
+	"errors"
 	"io"
+	"math"
 	"net"
 	"os"
+	"sync"
 	"syscall"
 	"time"
 )
@@ -23,6 +26,13 @@ type conn struct {
 	reading  bool
 	// alarm is all that a reader waits for, so that a packet wakes it only once, when it arrives.
 	alarm *time.Timer
+
+	unread        int // the bytes in inbox
+	writeDeadline time.Time
+	// writing keeps the parts of two writes apart.
+	writing bool
+	// writable is signalled when a write that waits may go on.
+	writable sync.Cond
 }
 
 // packet is the data of one write, or the end of the connection if it has none.
@@ -36,6 +46,7 @@ func connect(from *Host, fromPort uint16, to *Host, toPort uint16) *conn {
 	a := &conn{host: from, port: fromPort, dialled: true, alarm: time.NewTimer(0)}
 	b := &conn{host: to, port: toPort, alarm: time.NewTimer(0), peer: a}
 	a.peer = b
+	a.writable.L, b.writable.L = &from.network.mu, &from.network.mu
 	from.network.conns[a], from.network.conns[b] = struct{}{}, struct{}{}
 	return a
 }
@@ -115,22 +126,66 @@ func (c *conn) take(p []byte, now time.Time) (int, error) {
 	}
 	first := &c.inbox[0]
 	n := copy(p, first.data)
+	c.unread -= n
+	c.peer.writable.Broadcast()
 	if first.data = first.data[n:]; len(first.data) == 0 {
 		c.inbox = append(c.inbox[:0], c.inbox[1:]...)
 	}
 	return n, nil
 }
 
-func (c *conn) Write(p []byte) (int, error) {
+func (c *conn) Write(p []byte) (written int, err error) {
 	c.host.network.mu.Lock()
 	defer c.host.network.mu.Unlock()
-	if c.closed {
-		return 0, opError("write", net.ErrClosed)
+	for c.writing {
+		c.writable.Wait()
 	}
-	if len(p) > 0 {
-		c.send(bytes.Clone(p))
+	c.writing = true
+	defer func() {
+		c.writing = false
+		c.writable.Broadcast()
+	}()
+	for !c.closed {
+		if size := min(len(p)-written, c.room()); size > 0 {
+			c.send(bytes.Clone(p[written : written+size]))
+			written += size
+		}
+		if written == len(p) {
+			return written, nil
+		}
+		if !c.awaitRoom() {
+			return written, opError("write", os.ErrDeadlineExceeded)
+		}
 	}
-	return len(p), nil
+	return written, opError("write", net.ErrClosed)
+}
+
+// room returns how many bytes can be written now. What nobody will read takes no room.
+func (c *conn) room() int {
+	size := c.host.network.bufferSize
+	if size == 0 || c.peer.closed || c.host.state != running || c.peer.host.state == killed {
+		return math.MaxInt
+	}
+	return size - c.peer.unread
+}
+
+// awaitRoom waits until a write should look at its room again. It reports false if the deadline has passed.
+func (c *conn) awaitRoom() bool {
+	if !c.writeDeadline.IsZero() {
+		remaining := time.Until(c.writeDeadline)
+		if remaining <= 0 {
+			return false
+		}
+		defer time.AfterFunc(remaining, c.wakeWriter).Stop()
+	}
+	c.writable.Wait()
+	return true
+}
+
+func (c *conn) wakeWriter() {
+	c.host.network.mu.Lock()
+	defer c.host.network.mu.Unlock()
+	c.writable.Broadcast()
 }
 
 func (c *conn) send(data []byte) {
@@ -140,6 +195,7 @@ func (c *conn) send(data []byte) {
 		if n.has(c.host, to.host, Lossy) {
 			delay += n.retransmissions(len(data))
 		}
+		to.unread += len(data)
 		to.inbox = append(to.inbox, packet{data, time.Now().Add(delay)})
 		if len(to.inbox) == 1 {
 			to.wakeReader()
@@ -160,6 +216,8 @@ func (c *conn) Close() error {
 func (c *conn) close() {
 	c.send(nil)
 	c.closed, c.inbox = true, nil
+	c.writable.Broadcast()
+	c.peer.writable.Broadcast()
 	c.wakeReader()
 	delete(c.host.network.conns, c)
 }
@@ -172,9 +230,19 @@ func (c *conn) SetReadDeadline(t time.Time) error {
 	return nil
 }
 
-func (c *conn) SetDeadline(t time.Time) error    { return c.SetReadDeadline(t) }
-func (c *conn) SetWriteDeadline(time.Time) error { return nil }
-func (c *conn) LocalAddr() net.Addr              { return c.host.addr(c.port) }
-func (c *conn) RemoteAddr() net.Addr             { return c.peer.LocalAddr() }
+func (c *conn) SetWriteDeadline(t time.Time) error {
+	c.host.network.mu.Lock()
+	defer c.host.network.mu.Unlock()
+	c.writeDeadline = t
+	c.writable.Broadcast()
+	return nil
+}
+
+func (c *conn) SetDeadline(t time.Time) error {
+	return errors.Join(c.SetReadDeadline(t), c.SetWriteDeadline(t))
+}
+
+func (c *conn) LocalAddr() net.Addr  { return c.host.addr(c.port) }
+func (c *conn) RemoteAddr() net.Addr { return c.peer.LocalAddr() }
 
 func opError(op string, err error) error { return &net.OpError{Op: op, Net: "tcp", Err: err} }

@@ -16,14 +16,15 @@ const (
 
 // Network connects hosts.
 type Network struct {
-	mu        sync.Mutex
-	random    *rand.Rand
-	names     map[string]netip.Addr
-	hosts     map[netip.Addr]*Host // the latest process at each address
-	faults    map[link]Fault
-	conns     map[*conn]struct{} // the ends that are not closed
-	silentDNS bool
-	changed   chan struct{} // closed and replaced when a dial or a lookup that waits may go on
+	mu         sync.Mutex
+	random     *rand.Rand
+	names      map[string]netip.Addr
+	hosts      map[netip.Addr]*Host // the latest process at each address
+	faults     map[link]Fault
+	conns      map[*conn]struct{} // the ends that are not closed
+	silentDNS  bool
+	bufferSize int           // 0 is no limit
+	changed    chan struct{} // closed and replaced when a dial or a lookup that waits may go on
 }
 
 // link is a direction between two machines.
@@ -126,6 +127,10 @@ func (n *Network) has(from, to *Host, f Fault) bool { return n.faults[link{from.
 // SilenceDNS makes the name server stop answering, or answer again.
 func (n *Network) SilenceDNS(silent bool) { n.change(func() { n.silentDNS = silent }) }
 
+// SetBufferSize limits the bytes that one end of a connection has written and the other has not read. A write beyond
+// that waits. 0 is no limit.
+func (n *Network) SetBufferSize(size int) { n.change(func() { n.bufferSize = size }) }
+
 // change applies a change, and lets everything that waits look at the network again.
 func (n *Network) change(apply func()) {
 	n.mu.Lock()
@@ -135,6 +140,7 @@ func (n *Network) change(apply func()) {
 	n.changed = make(chan struct{})
 	for c := range n.conns {
 		c.wakeReader()
+		c.writable.Broadcast()
 	}
 }
 

@@ -110,3 +110,32 @@ func TestASilentNameServerAffectsOnlyNames(t *testing.T) {
 		p.want(p.dial("b:1"), nil)
 	})
 }
+
+func TestAWriteWaitsForRoomInTheBuffer(t *testing.T) {
+	withPair(t, func(p pair) {
+		p.network.SetBufferSize(4)
+		p.want(p.client.SetWriteDeadline(time.Now().Add(time.Second)), nil)
+		n, err := p.client.Write([]byte("abcdef"))
+		p.want(err, os.ErrDeadlineExceeded)
+		if n != 4 {
+			p.Fatalf("%d bytes were written into a buffer of 4", n)
+		}
+		p.want(p.client.SetWriteDeadline(time.Time{}), nil)
+		go func() {
+			_, _ = p.client.Write([]byte("efghijklm"))
+			_ = p.client.Close()
+		}()
+		if got, err := io.ReadAll(p.server); string(got) != "abcdefghijklm" || err != nil {
+			p.Fatalf("read %q with the error %v, want all bytes in order", got, err)
+		}
+	})
+}
+
+func TestClosingEndsAWriteThatWaits(t *testing.T) {
+	withPair(t, func(p pair) {
+		p.network.SetBufferSize(1)
+		time.AfterFunc(time.Second, func() { _ = p.client.Close() })
+		_, err := p.client.Write([]byte("ab"))
+		p.want(err, net.ErrClosed)
+	})
+}
