@@ -58,11 +58,15 @@ func (c *Controller) multiKeepingELRs(ctx context.Context, ended int32, ops ...m
 // producerIDBlock is how many producer ids are taken from the tree at a time.
 const producerIDBlock = 1000
 
+// producerIDAttempts is more than a cluster has brokers. After a restart they all need a block at once, and only one of
+// them wins each attempt.
+const producerIDAttempts = 1000
+
 // AllocateProducerIDs returns the first of a block of 1000 producer ids, which no broker of the cluster was or will be given.
 func (c *Controller) AllocateProducerIDs(ctx context.Context) (first, count int64, err error) {
 	c.producerIDsMu.Lock()
 	defer c.producerIDsMu.Unlock()
-	for range retries {
+	for range producerIDAttempts {
 		first, err = c.takeProducerIDs(ctx)
 		if !errors.Is(err, meta.ErrBadVersion) { // another broker was quicker
 			break

@@ -1,6 +1,7 @@
 package controller
 
 import (
+	"context"
 	"fmt"
 	"maps"
 	"reflect"
@@ -369,5 +370,33 @@ func BenchmarkLoad(b *testing.B) {
 				c.mustLoad(b)
 			}
 		})
+	}
+}
+
+// contendedTree lets another broker take a block of producer ids before each of the next few writes.
+type contendedTree struct {
+	meta.Tree
+	rival  *Controller
+	losses int
+}
+
+func (c *contendedTree) Multi(ctx context.Context, ops ...meta.Op) error {
+	if c.losses > 0 {
+		c.losses--
+		if _, _, err := c.rival.AllocateProducerIDs(ctx); err != nil {
+			return err
+		}
+	}
+	return c.Tree.Multi(ctx, ops...)
+}
+
+// After a restart of a cluster, all its brokers need a block at once. A producer gives up on the error of a loser.
+func TestProducerIDsAreAllocatedWhileManyBrokersCompete(t *testing.T) {
+	tree := &contendedTree{Tree: openTree(t, treeFile(t))}
+	tree.rival = &Controller{tree: tree.Tree, conf: testConfig()}
+	c := startOn(t, tree)
+	tree.losses = 20
+	if first, _, err := c.AllocateProducerIDs(t.Context()); err != nil || first != 20_000 {
+		t.Errorf("got the block from %d and the error %v, want the block after those of the 20 others", first, err)
 	}
 }
