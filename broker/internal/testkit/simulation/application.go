@@ -5,7 +5,6 @@ import (
 	"fmt"
 	"maps"
 	"net"
-	"path/filepath"
 	"slices"
 	"time"
 
@@ -23,19 +22,25 @@ const (
 func (w *world) applicationOptions() apptest.Options {
 	return apptest.Options{
 		Seed: w.options.Seed, Pace: maxPause / 2, Batch: 1, MoveTime: 30 * time.Second, Timeout: 90 * time.Second,
-		Tiered: true, Dial: w.dial, Logf: w.journal.printf,
+		Tiered: true, Dial: w.dialForTransactions, Logf: w.journal.printf,
 	}
 }
 
 // dial connects from the machine of the clients, which needs no name server.
 func (w *world) dial(ctx context.Context, network, address string) (net.Conn, error) {
+	return w.dialWith(ctx, w.dialNode, network, address)
+}
+
+type dialFunc func(ctx context.Context, network, address string) (net.Conn, error)
+
+func (w *world) dialWith(ctx context.Context, dial dialFunc, network, address string) (net.Conn, error) {
 	host, port, err := net.SplitHostPort(address)
 	if err != nil {
 		return nil, err
 	}
 	ctx, cancel := context.WithTimeout(ctx, dialTimeout)
 	defer cancel()
-	return w.dialNode(ctx, network, net.JoinHostPort(w.network.Address(host).String(), port))
+	return dial(ctx, network, net.JoinHostPort(w.network.Address(host).String(), port))
 }
 
 // applicationSettings returns what a node needs for the application.
@@ -50,7 +55,6 @@ func (r *run) applicationSettings(n *node) map[string]string {
 		"default.replication.factor":   fmt.Sprint(r.replicas()),
 		"gregor.registry.listener":     fmt.Sprint("0.0.0.0:", registryPort),
 		"gregor.http.behind.tls.proxy": "true",
-		"gregor.remote.url":            "file://" + filepath.Join(r.options.Dir, "store"), // start replaces it
 	})
 	return settings
 }

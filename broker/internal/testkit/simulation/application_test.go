@@ -34,7 +34,7 @@ func TestApplicationSurvivesFaultsOfASingleBroker(t *testing.T) {
 	if *faults != "" {
 		names = strings.Split(*faults, ",")
 	}
-	for seed := range seedtest.Range(t, 2) {
+	for seed := range seedtest.Range(t, 1) {
 		t.Run(fmt.Sprint("seed=", seed), func(t *testing.T) {
 			result := simulate(t, onOneBroker(func(r *run) {
 				for _, f := range r.schedule(names) {

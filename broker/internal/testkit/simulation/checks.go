@@ -2,8 +2,10 @@ package simulation
 
 import (
 	"bytes"
+	"cmp"
 	"errors"
 	"fmt"
+	"io/fs"
 	"math"
 	"path/filepath"
 	"slices"
@@ -57,7 +59,8 @@ func (r *run) checkNode(n *node) error {
 	for _, p := range r.allPartitions(m) {
 		d := describe(m, p)
 		gone := slices.ContainsFunc(d.Replicas, func(id int32) bool { return r.node(id) == nil })
-		if gone || d.Leader < 0 || len(d.Replicas) != r.replicas() || len(d.ISR) != r.replicas() {
+		want := cmp.Or(r.drawnReplicas[p.topic], r.replicas())
+		if gone || d.Leader < 0 || len(d.Replicas) != want || len(d.ISR) != want {
 			return fmt.Errorf("%s says that %s has leader %d, replicas %v and ISR %v", n.name(), p, d.Leader, d.Replicas, d.ISR)
 		}
 	}
@@ -109,9 +112,21 @@ func (r *run) consume(p *partition) (log []byte, err error) {
 	}
 }
 
+func (n *node) dirIn(logDir string, p *partition) string { return filepath.Join(logDir, p.String()) }
+
+// partitionDir returns the directory of a replica, in the first log directory unless another has it.
+func (n *node) partitionDir(p *partition) string {
+	for _, logDir := range n.logDirs[1:] {
+		if _, err := n.disk.stored.Stat(n.dirIn(logDir, p)); err == nil {
+			return n.dirIn(logDir, p)
+		}
+	}
+	return n.dirIn(n.dir, p)
+}
+
 // segments returns the names of the segment files of a replica, oldest first.
 func (n *node) segments(p *partition) (names []string, err error) {
-	dir := filepath.Join(n.dir, p.String())
+	dir := n.partitionDir(p)
 	entries, err := n.disk.stored.List(dir)
 	for _, e := range entries {
 		if strings.HasSuffix(e.Name(), ".log") {
@@ -171,9 +186,13 @@ func (r *run) checkNoLeftovers() error {
 		return err
 	}
 	for _, n := range r.nodes {
-		entries, err := n.disk.stored.List(n.dir)
-		if err != nil {
-			return err
+		var entries []fs.DirEntry
+		for _, dir := range n.logDirs {
+			more, err := n.disk.stored.List(dir)
+			if err != nil {
+				return err
+			}
+			entries = append(entries, more...)
 		}
 		for _, e := range entries {
 			topic, number, _ := strings.Cut(e.Name(), "-")

@@ -38,7 +38,7 @@ func (w *world) newClient() *client {
 		DialContext: w.dialNode,
 		// Later versions name topics by id.
 		Highest: map[int16]int16{
-			kmsg.Produce.Int16(): 12, kmsg.Fetch.Int16(): 12, kmsg.DeleteTopics.Int16(): 5,
+			kmsg.Produce.Int16(): 12, kmsg.Fetch.Int16(): 12, kmsg.DeleteTopics.Int16(): 5, kmsg.OffsetCommit.Int16(): 9,
 		},
 	}}
 }

@@ -8,7 +8,6 @@ import (
 	"syscall"
 	"time"
 
-	"gregor/log/vfs"
 	"gregor/log/vfs/crashfs"
 	"gregor/log/vfs/faultfs"
 )
@@ -16,21 +15,41 @@ import (
 // maxSyncTime limits the random time that a sync of a healthy disk takes.
 const maxSyncTime = 4 * time.Millisecond
 
+const commitLogName = "gregor-commitlog"
+
 // disk is the file system of one process. A crash leaves the process with this one, and gives the next a clone.
 type disk struct {
 	*faultfs.FS
 	stored *crashfs.FS // the same files, without faults or delays
 	full   atomic.Bool
 	slow   atomic.Bool
+	// refused says that a call may have failed, and broken that one has failed with an I/O error.
+	refused, broken atomic.Bool
+	fuse            fuse
+
+	logDirs []string
+	space   *space
+	// atMost has an upper limit of the bytes in each log directory, so that few writes need a measurement.
+	atMost []atomic.Int64
 
 	mu     sync.Mutex
 	random *rand.Rand
 	undo   []func()
 }
 
-func newDisk(stored *crashfs.FS, seed uint64, slowReads bool) *disk {
+// newDiskOf returns a disk for the next process of a node.
+func (r *run) newDiskOf(n *node, stored *crashfs.FS) *disk {
+	seed, slowReads := r.random.Uint64(), r.options.Readers
 	reads := newLatency(seed, readTime)
 	d := &disk{FS: faultfs.New(stored), stored: stored, random: rand.New(rand.NewPCG(seed, 0))}
+	d.fuse.released = make(chan struct{})
+	d.logDirs, d.space, d.atMost = n.logDirs, r.space, make([]atomic.Int64, len(n.logDirs))
+	if r.space.size.Load() > 0 {
+		for i := range d.logDirs {
+			d.measure(i)
+		}
+		d.Add(faultfs.Rule{Match: d.overflows, Err: syscall.ENOSPC})
+	}
 	d.Observe(func(op faultfs.Op) {
 		switch {
 		case isSync(op):
@@ -40,6 +59,7 @@ func newDisk(stored *crashfs.FS, seed uint64, slowReads bool) *disk {
 		case slowReads && isRead(op):
 			time.Sleep(reads.of(op.Name))
 		}
+		d.fuse.pass(op, stored)
 	})
 	return d
 }
@@ -62,7 +82,7 @@ func isRead(op faultfs.Op) bool {
 }
 
 func isCommitLogWrite(op faultfs.Op) bool {
-	return op.Kind == faultfs.Write && filepath.Base(op.Name) == "gregor-commitlog"
+	return op.Kind == faultfs.Write && filepath.Base(op.Name) == commitLogName
 }
 
 func isChange(op faultfs.Op) bool { return op.Kind.Changes() }
@@ -80,7 +100,24 @@ func (d *disk) hang(match func(faultfs.Op) bool) {
 // fill takes all free space until repair.
 func (d *disk) fill() {
 	d.full.Store(true)
-	d.onRepair(d.Add(faultfs.Rule{Match: needsSpace, Err: syscall.ENOSPC}), func() { d.full.Store(false) })
+	d.refused.Store(true)
+	d.space.note(1, 1)
+	d.onRepair(d.Add(faultfs.Rule{Match: needsSpace, Err: syscall.ENOSPC}), func() {
+		d.full.Store(false)
+		d.space.note(1, 1)
+	})
+}
+
+// slowDown makes syncs slow until repair.
+func (d *disk) slowDown() {
+	d.slow.Store(true)
+	d.onRepair(func() { d.slow.Store(false) })
+}
+
+func (d *disk) isFaulty() bool {
+	d.mu.Lock()
+	defer d.mu.Unlock()
+	return len(d.undo) > 0 || d.broken.Load()
 }
 
 func (d *disk) onRepair(undo ...func()) {
@@ -92,18 +129,11 @@ func (d *disk) onRepair(undo ...func()) {
 // repair ends all faults.
 func (d *disk) repair() {
 	d.mu.Lock()
-	defer d.mu.Unlock()
-	for _, undo := range d.undo {
+	all := d.undo
+	d.undo = nil
+	d.mu.Unlock()
+	// The rules of faultfs take d.mu while it holds its own lock.
+	for _, undo := range all {
 		undo()
 	}
-	d.undo = nil
-}
-
-// Usage implements vfs.FS.
-func (d *disk) Usage(dir string) (vfs.Usage, error) {
-	usage, err := d.FS.Usage(dir)
-	if d.full.Load() {
-		usage.Free = 0
-	}
-	return usage, err
 }

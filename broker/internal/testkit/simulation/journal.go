@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"io"
 	"log/slog"
+	"strings"
 	"sync"
 	"time"
 
@@ -19,10 +20,39 @@ type journal struct {
 	mu     sync.Mutex
 	text   bytes.Buffer
 	closed bool
+	// onWarning, if set, is called without the lock for each warning and error of a broker.
+	onWarning func(line string)
 }
 
 // Write adds a line.
 func (j *journal) Write(line []byte) (int, error) {
+	n, err := j.add(line)
+	j.mu.Lock()
+	onWarning := j.onWarning
+	j.mu.Unlock()
+	if onWarning != nil && (bytes.HasPrefix(line, []byte("level=WARN")) || bytes.HasPrefix(line, []byte("level=ERROR"))) {
+		onWarning(string(line))
+	}
+	return n, err
+}
+
+func (j *journal) watchWarnings(onWarning func(line string)) {
+	j.mu.Lock()
+	defer j.mu.Unlock()
+	j.onWarning = onWarning
+}
+
+// hasLine reports whether a line has both texts.
+func (j *journal) hasLine(first, second string) bool {
+	for line := range strings.Lines(j.String()) {
+		if strings.Contains(line, first) && strings.Contains(line, second) {
+			return true
+		}
+	}
+	return false
+}
+
+func (j *journal) add(line []byte) (int, error) {
 	j.mu.Lock()
 	defer j.mu.Unlock()
 	if j.closed {

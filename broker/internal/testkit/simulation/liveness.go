@@ -107,7 +107,7 @@ func (r *run) keepBroken(nodes []*node) (stop func()) {
 func (r *run) forGoroutine() *run {
 	return &run{store: r.store, nodes: r.nodes, responses: r.responses, world: &world{
 		options: r.options, ctx: r.ctx, fail: r.fail, random: r.fork(), journal: r.journal, network: r.network,
-		app: r.app, racks: r.racks,
+		app: r.app, racks: r.racks, hasStore: r.hasStore, space: r.space,
 	}}
 }
 

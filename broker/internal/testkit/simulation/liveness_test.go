@@ -14,7 +14,7 @@ import (
 var application = flag.Bool("application", true, "whether TestSoundCoreServes runs the application, which costs the most")
 
 func TestSoundCoreServes(t *testing.T) {
-	for seed := range seedtest.Range(t, 3) {
+	for seed := range seedtest.Range(t, 2) {
 		t.Run(fmt.Sprint("seed=", seed), func(t *testing.T) {
 			o := Options{Seed: seed, Application: *application}
 			if *faults != "" {

@@ -33,7 +33,7 @@ var (
 	scratch  = flag.String("scratch", "/dev/shm", "where the files of the quorum go, if that directory exists")
 )
 
-// seedTimeout ends a seed whose virtual time stands still, with the stacks of its goroutines.
+// seedTimeout ends a seed that does not end by itself, with the stacks of its goroutines.
 const seedTimeout = 20 * time.Minute
 
 func TestMain(m *testing.M) {
@@ -59,6 +59,7 @@ func testOf(seed uint64) string {
 		test  string
 		seeds int
 	}{
+		{"TestDrawnSetups", 333},
 		{"TestClusterSurvivesFaults", 2},
 		{"TestSoundCoreServes", 10},
 		{"TestApplicationSurvivesFaultsOfASingleBroker", 4},
@@ -78,7 +79,7 @@ func testOf(seed uint64) string {
 // seedFlags returns the flags of this process that change what a seed does.
 func seedFlags() (args []string) {
 	flag.Visit(func(f *flag.Flag) {
-		if slices.Contains([]string{"run", "faults", "max-faults", "application"}, f.Name) {
+		if slices.Contains([]string{"run", "faults", "max-faults", "application", "standstill"}, f.Name) {
 			args = append(args, fmt.Sprintf("-%s=%s", f.Name, f.Value))
 		}
 	})

@@ -30,7 +30,9 @@ type node struct {
 	id int32
 	// dir is the data directory. It exists twice: on the simulated disk for the logs, and on the real one for the
 	// quorum.
-	dir     string
+	dir string
+	// logDirs begins with dir.
+	logDirs []string
 	disk    *disk
 	process *process // nil while the node is down
 }
@@ -42,6 +44,8 @@ type process struct {
 	cancelStart context.CancelFunc
 	startEnded  chan struct{}
 	serving     atomic.Bool
+	// failedToStart says that the start has ended with an error that the disk explains.
+	failedToStart atomic.Bool
 	// These are set during the start.
 	kill    testhook.Kill
 	checks  *health.Checks
@@ -59,6 +63,7 @@ func (n *node) address() string { return fmt.Sprint(n.name(), ":", port) }
 func (r *run) addNode() *node {
 	n := &node{id: r.nextID}
 	n.dir = filepath.Join(r.options.Dir, n.name())
+	n.logDirs = []string{n.dir, n.dir + "b"}[:r.logDirs]
 	r.nextID++
 	r.members.Store(r.network.Address(n.name()).String(), member{r, n.id})
 	r.emptyDisk(n)
@@ -68,9 +73,11 @@ func (r *run) addNode() *node {
 }
 
 func (r *run) emptyDisk(n *node) {
-	n.disk = newDisk(crashfs.New(), r.random.Uint64(), r.options.Readers)
-	r.check(os.RemoveAll(n.dir))
-	r.check(os.Mkdir(n.dir, 0o700))
+	n.disk = r.newDiskOf(n, crashfs.New())
+	for _, dir := range n.logDirs {
+		r.check(os.RemoveAll(dir))
+		r.check(os.Mkdir(dir, 0o700))
+	}
 }
 
 func (r *run) nodeIDs() (ids []int32) {
@@ -95,7 +102,7 @@ func (r *run) settings(n *node) map[string]string {
 	}
 	settings := map[string]string{
 		"node.id":                      strconv.Itoa(int(n.id)),
-		"log.dirs":                     n.dir,
+		"log.dirs":                     strings.Join(n.logDirs, ","),
 		"listeners":                    fmt.Sprint("PLAINTEXT://:", port),
 		"advertised.listeners":         "PLAINTEXT://" + n.address(),
 		"log.roll.ms":                  "60000",
@@ -107,6 +114,9 @@ func (r *run) settings(n *node) map[string]string {
 	}
 	if r.racks != "" {
 		settings["broker.rack"] = string(r.racks[n.id])
+	}
+	if r.hasStore {
+		settings["gregor.remote.url"] = "file://" + filepath.Join(r.options.Dir, "store") // start replaces it
 	}
 	if r.app != nil {
 		maps.Copy(settings, r.applicationSettings(n))
@@ -127,7 +137,7 @@ func (r *run) start(n *node) {
 		case *network.Network:
 			*part = &watchedHost{Host: p.host, run: r, node: n, process: p}
 		case *objectstore.Store:
-			if r.app != nil {
+			if r.hasStore {
 				*part = r.store
 			}
 		}
@@ -143,10 +153,16 @@ func (r *run) start(n *node) {
 	ctx, cancel := context.WithCancel(r.ctx)
 	p.broker, p.host, p.cancelStart = b, r.network.Boot(n.name()), cancel
 	n.process = p
+	d := n.disk
 	go func() {
 		defer close(p.startEnded)
 		err := b.Start(ctx)
-		if err != nil && ctx.Err() == nil {
+		switch {
+		case err == nil || ctx.Err() != nil:
+		case d.refused.Load():
+			r.journal.printf("%s does not start on its failing disk: %v", n.name(), err)
+			p.failedToStart.Store(true)
+		default:
 			r.failf("%s does not start: %w", n.name(), err)
 		}
 		p.serving.Store(err == nil)
@@ -181,8 +197,14 @@ func (r *run) crash(nodes []*node, disconnect func(*simnet.Host), policy crashfs
 	}
 	for _, n := range nodes {
 		old := n.disk
-		n.disk = newDisk(old.stored.CrashClone(r.fork(), policy), r.random.Uint64(), r.options.Readers)
+		random := r.fork()
+		left := old.fuse.disarm()
+		if left == nil {
+			left = old.stored.CrashClone(random, policy)
+		}
+		n.disk = r.newDiskOf(n, left)
 		old.repair()
+		close(old.fuse.released)
 	}
 	for _, n := range nodes {
 		p := n.process

@@ -33,6 +33,9 @@ func (r *run) checkReplicasAgree() error {
 		return err
 	}
 	for _, p := range r.otherPartitions(m) {
+		if r.drawnReplicas[p.topic] > 0 {
+			continue // checkReplicas knows what its settings allow
+		}
 		if err := r.compareReplicas(p, describe(m, p).Replicas); err != nil {
 			return fmt.Errorf("%s: %w", p, err)
 		}

@@ -4,7 +4,9 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"io"
 	"net"
+	"sync/atomic"
 	"time"
 
 	"gregor/internal/testkit/readertest"
@@ -29,7 +31,46 @@ func (w *world) dialNode(ctx context.Context, network, address string) (net.Conn
 	ip, _, _ := net.SplitHostPort(address) // it has just been dialled
 	found, _ := w.members.Load(ip)
 	m := found.(member)
-	return m.cluster.responses.Watch(conn, m.id), nil
+	return &forgettingConn{Conn: m.cluster.responses.Watch(conn, m.id), cluster: m.cluster}, nil
+}
+
+// forgettingConn keeps the checker from holding a response to earlier ones while a log may lose its end.
+type forgettingConn struct {
+	net.Conn
+	cluster *run
+}
+
+func (c *forgettingConn) Write(request []byte) (int, error) {
+	if c.cluster.mayGoBack.Load() {
+		c.cluster.responses.Forget()
+	}
+	return c.Conn.Write(request)
+}
+
+// dialForTransactions is dial for clients that use transactions. A checker that has forgotten an open transaction
+// takes the stable end for a loss. So from the first allowed loss on, it no longer sees these clients.
+func (w *world) dialForTransactions(ctx context.Context, network, address string) (net.Conn, error) {
+	if w.everMayGoBack.Load() {
+		return w.dialWith(ctx, w.clients.DialContext, network, address)
+	}
+	conn, err := w.dial(ctx, network, address)
+	if err != nil {
+		return nil, err
+	}
+	return &expiringConn{Conn: conn, expired: &w.everMayGoBack}, nil
+}
+
+// expiringConn breaks at the first request after a flag is set.
+type expiringConn struct {
+	net.Conn
+	expired *atomic.Bool
+}
+
+func (c *expiringConn) Write(request []byte) (int, error) {
+	if c.expired.Load() {
+		return 0, errors.Join(io.EOF, c.Close())
+	}
+	return c.Conn.Write(request)
 }
 
 // checkResponses returns the breaches in all clusters. They do not end a run, so that it counts them.
@@ -62,7 +103,7 @@ func (r *run) startReaders() {
 	}
 	o := readertest.Options{
 		Seed: r.options.Seed, Pace: readerPace, Timeout: 2 * shortTimeout, Replicas: int16(r.replicas()), Tiered: true,
-		Servers: servers, Dial: r.dial,
+		Servers: servers, Dial: r.dialForTransactions,
 	}
 	r.await(ErrUnavailable, "starting the readers", maxWait, func() (err error) {
 		r.readers, err = readertest.Start(r.ctx, o)

@@ -100,12 +100,21 @@ type world struct {
 	clusters []*run
 	nextID   int32
 	racks    string // has a letter for each node id, or is empty
-	watchers sync.WaitGroup
-	result   Result
+	logDirs  int    // of each node
+	hasStore bool   // the brokers use the remote store
+	// drawnReplicas has the replication factor of each drawn topic.
+	drawnReplicas map[string]int
+	watchers      sync.WaitGroup
+	result        Result
 
 	// These are for all goroutines.
 	fetchesAhead atomic.Int64
-	members      sync.Map // a member for each IP address
+	space        *space
+	// mayGoBack is set while a log may lose its end at any moment, so that no response is held to earlier ones.
+	mayGoBack atomic.Bool
+	// everMayGoBack says that it has been set.
+	everMayGoBack atomic.Bool
+	members       sync.Map // a member for each IP address
 }
 
 // run is the life of one cluster.
@@ -161,7 +170,8 @@ func (w *world) runFaults(nodes int, schedule []fault) Result {
 }
 
 func newWorld(o Options) *world {
-	w := &world{options: o, random: rand.New(rand.NewPCG(o.Seed, 0))}
+	w := &world{options: o, random: rand.New(rand.NewPCG(o.Seed, 0)), logDirs: 1, hasStore: o.Application}
+	w.space = &space{}
 	w.journal = &journal{began: time.Now(), file: o.Log}
 	w.ctx, w.fail = context.WithCancelCause(context.Background())
 	w.network = simnet.New(o.Seed)

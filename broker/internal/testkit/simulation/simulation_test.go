@@ -26,6 +26,7 @@ var (
 // simulate does one run in a bubble of its own.
 func simulate(t *testing.T, run func(Options) Result, o Options) (result Result) {
 	defer debug.SetGCPercent(debug.SetGCPercent(800))
+	defer debug.SetMemoryLimit(debug.SetMemoryLimit(1 << 30))
 	dir, err := makeScratchDir()
 	if err != nil {
 		t.Fatal(err)
@@ -40,7 +41,16 @@ func simulate(t *testing.T, run func(Options) Result, o Options) (result Result)
 		defer log.Close()
 		o.Log = log
 	}
-	virtualtime.Test(t, func(*testing.T) { result = run(o) })
+	var dog watchdog
+	ended := make(chan struct{})
+	defer close(ended)
+	go dog.watch(ended)
+	virtualtime.Test(t, func(*testing.T) {
+		done := make(chan struct{})
+		defer close(done)
+		go dog.count(done)
+		result = run(o)
+	})
 	return result
 }
 

@@ -1,0 +1,165 @@
+package simulation
+
+import (
+	"math"
+	"strconv"
+	"strings"
+	"sync"
+	"time"
+)
+
+const (
+	// measureTime is the longest time from a state of a disk to the broker's last reaction to it.
+	measureTime = 30 * time.Second
+	// stopMargin is how many points below the stop watermark a disk may be while producers are stopped. They resume two
+	// points below it, and the writes in flight need room too.
+	stopMargin = 5
+	// deleteMargin is the same for early deletion, which ends three points below its watermark.
+	deleteMargin = 3
+)
+
+// watermarks has the lowest watermarks that the brokers of a drawn run may have had.
+type watermarks struct {
+	space *space
+
+	mu           sync.Mutex
+	stop, delete int64 // in percent; delete is 0 while it is off
+}
+
+// note takes a broker setting before it is set.
+func (w *watermarks) note(key, value string) {
+	percent, _ := strconv.ParseInt(value, 10, 64)
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	switch {
+	case percent == 0:
+	case key == stopPercent:
+		w.stop = min(w.stop, percent)
+	case key == deletePercent && (w.delete == 0 || percent < w.delete):
+		w.delete = percent
+	}
+}
+
+// mayStop reports whether a full disk has been a reason to refuse writes since a time.
+func (w *watermarks) mayStop(since time.Time) bool {
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	return w.space.reachedSince(w.stop-stopMargin, since.Add(-measureTime))
+}
+
+// mayDelete reports whether a full disk has been a reason to delete records early since a time.
+func (w *watermarks) mayDelete(since time.Time) bool {
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	return w.delete > 0 && w.space.reachedSince(w.delete-deleteMargin, since.Add(-measureTime))
+}
+
+// allowances say what the settings of a topic and the faults so far allow a cluster to do to its records. A change of a
+// setting may take effect although its request fails, so they have the loosest value that was ever asked for.
+type allowances struct {
+	watermarks                 *watermarks
+	deleted, compacted, tiered bool
+
+	mu             sync.Mutex
+	retention      time.Duration
+	retentionBytes int64
+	segmentBytes   int64
+	unclean        bool // the controller may hold unclean elections by itself
+	unsynced       bool // records are acknowledged before they are synced
+	// risks are the causes for which records may have been lost since the last audit, and everAtRisk says that there
+	// has been one.
+	risks      risk
+	everAtRisk bool
+}
+
+// risk is a set of causes of a loss that the manual allows.
+type risk uint8
+
+const (
+	ofUncleanElection risk = 1 << iota
+	ofUnsyncedWrites
+)
+
+func newAllowances(w *watermarks, settings map[string]string) *allowances {
+	policy := settings[cleanupPolicy]
+	a := &allowances{
+		watermarks: w, deleted: policy != "compact", compacted: strings.Contains(policy, "compact"),
+		tiered: settings[remoteStorage] == "true", retention: math.MaxInt64, retentionBytes: math.MaxInt64,
+		segmentBytes: math.MaxInt32,
+	}
+	for key, value := range settings {
+		a.note(key, value)
+	}
+	return a
+}
+
+// note takes a topic setting before it is set.
+func (a *allowances) note(key, value string) {
+	number, _ := strconv.ParseInt(value, 10, 64)
+	a.mu.Lock()
+	defer a.mu.Unlock()
+	switch {
+	case key == retentionMs && number >= 0:
+		a.retention = min(a.retention, time.Duration(number)*time.Millisecond)
+	case key == retentionBytes && number >= 0:
+		a.retentionBytes = min(a.retentionBytes, number)
+	case key == segmentBytes:
+		a.segmentBytes = min(a.segmentBytes, number)
+	case key == flushMessages && number > 1:
+		a.unsynced = true
+	case key == uncleanElection && value == "true":
+		a.unclean = true
+	}
+}
+
+// deletes reports whether retention or a full disk may have deleted a record, given what was appended from it on.
+func (a *allowances) deletes(sent time.Time, bytesSince int64) bool {
+	a.mu.Lock()
+	expired := time.Since(sent.Truncate(time.Millisecond)) >= a.retention || bytesSince >= a.retentionBytes
+	a.mu.Unlock()
+	spared := a.compacted || a.tiered
+	return (a.deleted && expired) || (!spared && a.watermarks.mayDelete(sent))
+}
+
+// largestValues returns how many bytes of values a batch can have without exceeding a segment.
+func (a *allowances) largestValues() int {
+	const overhead = 700 // of the batch, eight records and a codec
+	a.mu.Lock()
+	defer a.mu.Unlock()
+	return int(a.segmentBytes - a.segmentBytes/50 - overhead)
+}
+
+// risksOfFaults returns what the settings add to faults. losesWrites says that one of them drops what is not synced.
+func (a *allowances) risksOfFaults(losesWrites bool) (r risk) {
+	a.mu.Lock()
+	defer a.mu.Unlock()
+	if a.unclean {
+		r |= ofUncleanElection
+	}
+	if a.unsynced && losesWrites {
+		r |= ofUnsyncedWrites
+	}
+	return r
+}
+
+func (a *allowances) addRisks(r risk) {
+	a.mu.Lock()
+	defer a.mu.Unlock()
+	a.risks |= r
+	a.everAtRisk = a.everAtRisk || r != 0
+}
+
+// takeRisks returns the risks since its last call.
+func (a *allowances) takeRisks() risk {
+	a.mu.Lock()
+	defer a.mu.Unlock()
+	r := a.risks
+	a.risks = 0
+	return r
+}
+
+func (a *allowances) hasBeenAtRisk() bool {
+	a.mu.Lock()
+	defer a.mu.Unlock()
+	return a.everAtRisk
+}

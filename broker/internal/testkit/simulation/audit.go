@@ -1,0 +1,259 @@
+package simulation
+
+import (
+	"errors"
+	"fmt"
+	"math"
+	"slices"
+	"time"
+
+	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"gregor/broker/internal/testkit/kafkatest"
+	"gregor/log/batch"
+)
+
+const (
+	earliestOffset = -2
+	// auditTimeout is for requests that may read from the remote store.
+	auditTimeout = 10 * time.Second
+)
+
+// reading is a part of a log, as a broker has served or stored it.
+type reading struct {
+	batches []byte
+	// began is when the reading began. It must have the records that were acknowledged before.
+	began time.Time
+	// from and end are the offsets that it covers, and start is the log start when it ended.
+	start, from, end int64
+	// whole says that it began at the log start.
+	whole bool
+	// risks excuse records that are missing.
+	risks risk
+	// offloaded says that the records below start may be in the remote store.
+	offloaded bool
+}
+
+// sighting is a record in a reading.
+type sighting struct {
+	offset int64
+	epoch  int32
+}
+
+// decode verifies the batches of a reading, and returns where it has each record. h.mu must be held.
+func (h *history) decode(r reading) (map[*entry][]sighting, error) {
+	seen := map[*entry][]sighting{}
+	var reader batch.Reader
+	for log := r.batches; len(log) > 0; {
+		header, err := batch.ReadHeader(log)
+		if err != nil {
+			return nil, err
+		}
+		b := log[:min(header.Size(), len(log))]
+		log = log[len(b):]
+		if err := errors.Join(batch.Verify(b), reader.Reset(b, 0)); err != nil {
+			return nil, err
+		}
+		for record := (batch.Record{}); reader.Next(&record); {
+			name, _ := record.Headers.Lookup(nameHeader)
+			e, err := h.identify(name, record.Key, record.Value)
+			if err != nil {
+				return nil, err
+			}
+			if record.Offset >= r.from {
+				seen[e] = append(seen[e], sighting{record.Offset, header.LeaderEpoch})
+			}
+		}
+		if err := reader.Err(); err != nil {
+			return nil, err
+		}
+	}
+	return seen, nil
+}
+
+// compare checks a reading against what was sent. It returns the acknowledged records that are missing for a reason
+// that the seed allows. h.mu must be held.
+func (h *history) compare(r reading, seen map[*entry][]sighting) (gone, lost []*entry, err error) {
+	for _, e := range h.entries {
+		places := seen[e]
+		inPlace := slices.ContainsFunc(places, func(s sighting) bool { return s.offset == e.offset })
+		switch {
+		case len(places) > 1 && !e.repeatable:
+			return nil, nil, fmt.Errorf("%w: %s has %s at %v", ErrRecords, h.name, e, places)
+		case !e.ackedBefore(r.began) || e.lost:
+		case inPlace && e.trimmed:
+			return nil, nil, fmt.Errorf("%w: %s starts at %d, and has the trimmed %s", ErrUndeleted, h.name, r.start, e)
+		case inPlace && e.offset >= r.start:
+		case e.offset >= r.start && e.offset < r.from:
+			// An earlier audit has read it.
+		case len(places) > 0 && !inPlace && !e.repeatable:
+			return nil, nil, fmt.Errorf("%w: %s has %s at %v", ErrRecords, h.name, e, places)
+		case e.gone, e.trimmed, h.mayBeCompacted(e), e.offset < r.start && (r.offloaded || h.mayBeDeleted(e)):
+			gone = append(gone, e)
+		case r.risks != 0:
+			lost = append(lost, e)
+		case e.offset < r.start:
+			return nil, nil, fmt.Errorf("%w: %s starts at %d, but nothing allows it to delete %s",
+				ErrRecords, h.name, r.start, e)
+		default:
+			return nil, nil, fmt.Errorf("%w: %s has the offsets %d to %d, but lacks %s",
+				ErrRecords, h.name, r.start, r.end, e)
+		}
+	}
+	return gone, lost, nil
+}
+
+// checkTombstones requires that compaction has removed no tombstone before the values that it deletes. h.mu must be held.
+func (h *history) checkTombstones(r reading, seen map[*entry][]sighting) error {
+	for e := range seen {
+		last := h.entries[h.lastOfKey[e.key]]
+		certain := last.ackedBefore(r.began) && !last.lost && !h.ambiguous[e.key] && r.risks == 0
+		if last.tombstone && certain && !e.tombstone && seen[last] == nil {
+			return fmt.Errorf("%w: %s has %s without its tombstone, %s", ErrUndeleted, h.name, e, last)
+		}
+	}
+	return nil
+}
+
+// accept checks what the leader has served, and remembers it. It returns how many records were lost.
+func (h *history) accept(r reading) (int, error) {
+	h.mu.Lock()
+	defer h.mu.Unlock()
+	seen, err := h.decode(r)
+	if err != nil {
+		return 0, err
+	}
+	gone, lost, err := h.compare(r, seen)
+	if err == nil && r.whole {
+		err = h.checkTombstones(r, seen)
+	}
+	if err != nil {
+		return 0, err
+	}
+	for e, places := range seen {
+		e.epoch = places[0].epoch
+	}
+	for _, e := range gone {
+		e.gone = true
+		if r.risks != 0 {
+			h.ambiguous[e.key] = true // it may have been lost instead
+		}
+	}
+	for _, e := range lost {
+		e.gone, e.lost = true, true
+		h.ambiguous[e.key] = true
+	}
+	h.start, h.end = r.start, r.end
+	// The next audit must read the records whose acknowledgement was still under way.
+	for _, e := range h.entries {
+		if places := seen[e]; places != nil && !e.ackedBefore(r.began) {
+			h.end = min(h.end, places[0].offset)
+		} else if e.offset >= 0 && !e.ackedBefore(r.began) {
+			h.end = min(h.end, e.offset)
+		}
+	}
+	return len(lost), nil
+}
+
+// checkReplica checks the segments on a disk, after an audit of the whole partition.
+func (h *history) checkReplica(log []byte) error {
+	h.mu.Lock()
+	defer h.mu.Unlock()
+	r := reading{batches: log, began: time.Now(), start: math.MaxInt64, end: h.end, offloaded: h.allowed.tiered}
+	if first, err := batch.ReadHeader(log); err == nil {
+		r.start = max(h.start, first.BaseOffset) // each replica deletes at its own time
+	}
+	r.from = r.start
+	seen, err := h.decode(r)
+	if err != nil {
+		return err
+	}
+	for e, places := range seen {
+		if e.epoch >= 0 && !e.repeatable && places[0].epoch != e.epoch {
+			return fmt.Errorf("%s has the leader epoch %d, but %d on the leader", e, places[0].epoch, e.epoch)
+		}
+		if e.lost && !e.repeatable {
+			return fmt.Errorf("it has %s, which the leader has lost", e)
+		}
+	}
+	_, _, err = h.compare(r, seen)
+	return err
+}
+
+// audit reads what is new in a partition, or all of it, and checks it. It returns how many records were lost.
+func (r *drawnRun) audit(h *history, whole bool, risks risk) (int, error) {
+	got := reading{began: time.Now(), risks: risks}
+	leader, err := r.admin.findLeader(r.ctx, h.partition)
+	if err != nil {
+		return 0, err
+	}
+	req := kafkatest.ListOffsetsRequest(h.topic, earliestOffset, h.index)
+	resp, err := ask[*kmsg.ListOffsetsResponse](r.ctx, r.admin, leader, auditTimeout, req)
+	if err != nil {
+		return 0, err
+	}
+	listed := resp.Topics[0].Partitions[0]
+	if listed.ErrorCode != 0 {
+		return 0, refusal(leader, listed.ErrorCode)
+	}
+	// A start that has gone back may have brought deleted records with it, and a loss may have reused any offset.
+	got.whole = whole || risks != 0 || listed.Offset < max(h.start, h.trimRequested)
+	got.from = listed.Offset
+	if !got.whole {
+		got.from = max(got.from, h.end)
+	}
+	if err := r.readToEnd(leader, h.partition, &got); err != nil {
+		return 0, err
+	}
+	return h.accept(got)
+}
+
+// readToEnd fetches from got.from to the high watermark.
+func (r *drawnRun) readToEnd(leader int32, p *partition, got *reading) error {
+	for got.end = got.from; ; {
+		req := kafkatest.FetchRequest(p.topic, p.index, got.end, 0)
+		resp, err := ask[*kmsg.FetchResponse](r.ctx, r.admin, leader, auditTimeout, req)
+		if err != nil {
+			return err
+		}
+		fetched := resp.Topics[0].Partitions[0]
+		if fetched.ErrorCode != 0 {
+			return fmt.Errorf("fetching offset %d: %w", got.end, refusal(leader, fetched.ErrorCode))
+		}
+		before := got.end
+		for rest := fetched.RecordBatches; len(rest) > 0; {
+			header, err := batch.ReadHeader(rest)
+			if err != nil || header.Size() > len(rest) {
+				break // the next fetch has the whole batch
+			}
+			got.batches = append(got.batches, rest[:header.Size()]...)
+			got.end = header.LastOffset() + 1
+			rest = rest[header.Size():]
+		}
+		got.start = fetched.LogStartOffset
+		if got.end >= fetched.HighWatermark {
+			return nil
+		}
+		if got.end <= before {
+			return fmt.Errorf("%s has nothing at offset %d, below its end %d", hostName(leader), before, fetched.HighWatermark)
+		}
+	}
+}
+
+// checkReplicas checks every disk that has a replica of a partition.
+func (r *drawnRun) checkReplicas(h *history) error {
+	m, err := r.admin.metadata(r.ctx, r.admin.anyNode())
+	if err != nil {
+		return err
+	}
+	for _, id := range describe(m, h.partition).Replicas {
+		log, err := r.node(id).read(h.partition)
+		if err == nil {
+			err = h.checkReplica(log)
+		}
+		if err != nil {
+			return fmt.Errorf("on the disk of %s: %v", hostName(id), err)
+		}
+	}
+	return nil
+}

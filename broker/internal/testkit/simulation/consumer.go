@@ -1,0 +1,213 @@
+package simulation
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"math/rand/v2"
+	"slices"
+	"sync"
+	"time"
+
+	"github.com/twmb/franz-go/pkg/kgo"
+)
+
+const (
+	// catchUpTime is how long a consumer may need on a whole cluster. A group may first wait for the session of a
+	// member, and a queue for the locks of its records.
+	catchUpTime = 2 * time.Minute
+	// groupSession is the session timeout of a classic group.
+	groupSession = 10 * time.Second
+	// maxReaderPause limits the pauses of a reader that falls behind.
+	maxReaderPause = 40 * time.Second
+)
+
+var (
+	// ErrStuck is the violation of a consumer that gets no new record on a whole cluster.
+	ErrStuck = errors.New("a consumer is stuck")
+	// ErrSkipped is the violation of a record that is in the log, and for which a consumer got neither it nor an error.
+	ErrSkipped = errors.New("a consumer has skipped a record")
+)
+
+// consumer is a client of franz-go that reads a drawn topic from its start.
+type consumer struct {
+	run    *drawnRun
+	topic  *drawnTopic
+	kind   workload
+	name   string // also of its group
+	random *rand.Rand
+	// slow says that it pauses now and then, and fetches little at a time.
+	slow    bool
+	stop    context.CancelFunc
+	running sync.WaitGroup
+
+	mu       sync.Mutex
+	received map[*entry]bool
+	newest   map[*history]time.Time // when the newest record that it has received was sent
+	toldAt   map[*history]time.Time // when it was last told of a loss
+	lastErr  error
+}
+
+func consumerKinds() []workload {
+	return []workload{rackReaders, slowReaders, classicGroup, consumerGroup, queue}
+}
+
+func (r *drawnRun) newConsumer(t *drawnTopic, kind workload) *consumer {
+	c := &consumer{
+		run: r, topic: t, kind: kind, random: r.fork(),
+		name:     fmt.Sprint(t.identity, ".", slices.Index(consumerKinds(), kind)),
+		received: map[*entry]bool{}, newest: map[*history]time.Time{}, toldAt: map[*history]time.Time{},
+	}
+	c.slow = c.random.IntN(2) == 0 || kind == slowReaders
+	return c
+}
+
+func (c *consumer) String() string { return fmt.Sprintf("%s (%s)", c.name, c.kind) }
+
+func (c *consumer) options(ctx context.Context) []kgo.Opt {
+	options := []kgo.Opt{
+		kgo.WithContext(ctx), kgo.ClientID(c.name), kgo.SeedBrokers(c.run.addresses().OperatorServers...),
+		kgo.Dialer(c.run.dial), kgo.DisableClientMetrics(), kgo.ConsumeTopics(c.topic.name),
+		// franz-go finds new partitions, and a new leader after a share fetch has timed out, only in this way.
+		kgo.MetadataMaxAge(20 * time.Second), kgo.MetadataMinAge(2 * time.Second),
+	}
+	if c.slow {
+		options = append(options, kgo.FetchMaxPartitionBytes(oneOf[int32](c.random, 1, 4<<10, 256<<10)))
+	}
+	switch c.kind {
+	case rackReaders:
+		rack := pick(c.random, []byte(c.run.racks))
+		options = append(options, kgo.Rack(string(rack)))
+	case classicGroup:
+		options = append(options, kgo.ConsumerGroup(c.name), kgo.SessionTimeout(groupSession), kgo.RebalanceTimeout(groupSession))
+	case consumerGroup:
+		options = append(options, kgo.ConsumerGroup(c.name), kgo.ServerSideBalancer())
+	case queue:
+		options = append(options, kgo.ShareGroup(c.name))
+	}
+	return options
+}
+
+func (c *consumer) start() {
+	ctx, stop := context.WithCancel(c.run.ctx)
+	c.stop = stop
+	client, err := kgo.NewClient(c.options(ctx)...)
+	if !c.run.check(err) {
+		return
+	}
+	c.running.Go(func() {
+		defer client.Close()
+		for ctx.Err() == nil {
+			c.poll(ctx, client)
+		}
+	})
+}
+
+// kill ends the client, which does not commit or leave its group first.
+func (c *consumer) kill() {
+	c.stop()
+	c.running.Wait()
+}
+
+func (c *consumer) poll(ctx context.Context, client *kgo.Client) {
+	fetches := client.PollFetches(ctx)
+	fetches.EachError(c.noteError)
+	fetches.EachRecord(c.receive)
+	if c.kind == queue {
+		fetches.EachRecord(func(record *kgo.Record) { record.Ack(kgo.AckAccept) })
+		_ = client.FlushAcks(ctx) // the records come again
+	}
+	if fetches.NumRecords() == 0 {
+		c.run.sleep(retryBackoff) // an error that repeats at once would stop virtual time
+	}
+	if !c.slow || c.random.IntN(8) > 0 {
+		return
+	}
+	limit := maxReaderPause
+	if c.kind == queue {
+		limit = 5 * time.Second // locks that expire would use up the deliveries of the records that the client holds
+	}
+	until := time.Now().Add(time.Duration(c.random.Int64N(int64(limit))))
+	for time.Now().Before(until) && ctx.Err() == nil && !c.run.checking.Load() {
+		c.run.sleep(time.Second)
+	}
+}
+
+func (c *consumer) noteError(_ string, index int32, err error) {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	c.lastErr = err
+	if loss := (*kgo.ErrDataLoss)(nil); errors.As(err, &loss) {
+		c.toldAt[c.topic.history(index)] = time.Now()
+	}
+}
+
+func (c *consumer) receive(record *kgo.Record) {
+	var name []byte
+	if len(record.Headers) > 0 {
+		name = record.Headers[0].Value
+	}
+	h := c.topic.history(record.Partition)
+	if h == nil {
+		c.run.failf("%w: %s gets the record %q from a partition without a writer", ErrRecords, c, name)
+		return
+	}
+	h.mu.Lock()
+	e, err := h.identify(name, record.Key, record.Value)
+	h.mu.Unlock()
+	if !c.run.check(err) {
+		return
+	}
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	c.received[e] = true
+	if e.sent.After(c.newest[h]) {
+		c.newest[h] = e.sent
+	}
+}
+
+// forget has the consumer owe all records of a partition again.
+func (c *consumer) forget(h *history) {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	h.mu.Lock()
+	defer h.mu.Unlock()
+	for _, e := range h.entries {
+		delete(c.received, e)
+	}
+}
+
+// checkProgress requires a record from each partition that was sent after a time.
+func (c *consumer) checkProgress(since time.Time) error {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	for _, h := range c.topic.histories() {
+		if c.newest[h].Before(since) {
+			return fmt.Errorf("%s has no new record of %s%s; its last error is %v", c, h.name, afterRisk(h), c.lastErr)
+		}
+	}
+	return nil
+}
+
+// checkComplete requires the records of a partition that were acknowledged before a time, and that the last audit has
+// found.
+func (c *consumer) checkComplete(h *history, before time.Time) error {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	h.mu.Lock()
+	defer h.mu.Unlock()
+	for _, e := range h.entries {
+		due := e.ackedBefore(before) && !e.gone && !h.mayBeCompacted(e)
+		if due && !c.received[e] && !e.sent.Before(c.toldAt[h]) {
+			return fmt.Errorf("%s lacks %s of %s%s; its last error is %v", c, e, h.name, afterRisk(h), c.lastErr)
+		}
+	}
+	return nil
+}
+
+func afterRisk(h *history) string {
+	if h.allowed.hasBeenAtRisk() {
+		return ", whose log may have lost its end"
+	}
+	return ""
+}

@@ -1,0 +1,214 @@
+package simulation
+
+import (
+	"fmt"
+	"maps"
+	"math/rand/v2"
+	"slices"
+	"strings"
+	"time"
+)
+
+// workload is a use of the cluster. Every seed has writers, which are idempotent unless it draws plainWriters.
+type workload string
+
+const (
+	plainWriters  workload = "plain writers"
+	largeBatches  workload = "large batches"
+	appendTimes   workload = "append times"
+	compaction    workload = "compaction"
+	rackReaders   workload = "readers with a rack"
+	slowReaders   workload = "slow readers"
+	classicGroup  workload = "classic group"
+	consumerGroup workload = "consumer group"
+	queue         workload = "queue"
+	// transactions is the load of package readertest.
+	transactions workload = "transactions"
+	// wholeApplication is package apptest, which adds delays, dead letters, streams groups and schemas.
+	wholeApplication workload = "application"
+)
+
+// draw is all that a seed of RunDrawn chooses before its cluster starts.
+type draw struct {
+	nodes   int
+	racks   string // has a letter for each node, or is empty
+	logDirs int
+	// diskSize is the size of each log directory, or 0 if they have room for anything.
+	diskSize int64
+	// fillPercent is how full the writers make the fullest disk before the first round.
+	fillPercent     int64
+	socketBuffer    int // 0 is no limit
+	backup, tiering bool
+	settings        map[string]string
+	topics          []topicDraw
+	workloads       []workload
+	faults, actions []string
+	rounds          []round
+}
+
+// topicDraw is a topic as it is created.
+type topicDraw struct {
+	name       string
+	partitions int32
+	replicas   int
+	// keys is the number of keys in each partition.
+	keys     int
+	settings map[string]string
+}
+
+// round is a series of steps, after which all faults end and the cluster is checked.
+type round struct {
+	steps []step
+	// rest is the time without faults that follows.
+	rest time.Duration
+}
+
+// step is the beginning of a fault, or an action of the operator.
+type step struct {
+	// after is the time since the previous step, whose fault may still last.
+	after time.Duration
+	// Either fault or action is set.
+	fault, action string
+	hold          time.Duration
+	// seed chooses the details. They depend on the state of the cluster, and must not shift those of later steps.
+	seed uint64
+}
+
+func (d *draw) has(w workload) bool { return slices.Contains(d.workloads, w) }
+
+func (d *draw) isTight() bool { return d.diskSize > 0 }
+
+func (d *draw) hasStore() bool { return d.backup || d.tiering }
+
+func oneOf[T any](random *rand.Rand, choices ...T) T { return pick(random, choices) }
+
+// someOf returns between low and high different elements.
+func someOf[T any](random *rand.Rand, low, high int, choices []T) (chosen []T) {
+	count := min(low+random.IntN(high-low+1), len(choices))
+	for _, i := range random.Perm(len(choices))[:count] {
+		chosen = append(chosen, choices[i])
+	}
+	return chosen
+}
+
+// newDraw draws a run. If faults is not nil, it has those kinds of fault.
+func newDraw(seed uint64, faults []string) *draw {
+	random := rand.New(rand.NewPCG(seed, 2))
+	d := &draw{}
+	d.drawWorkloads(random)
+	d.drawSetup(random)
+	d.drawBrokerSettings(random)
+	for i := range 2 + random.IntN(2) {
+		d.topics = append(d.topics, d.drawTopic(random, string(rune('a'+i))))
+	}
+	d.drawRounds(random, faults)
+	return d
+}
+
+func (d *draw) drawWorkloads(random *rand.Rand) {
+	d.workloads = someOf(random, 1, 2, []workload{
+		plainWriters, largeBatches, appendTimes, compaction, rackReaders, slowReaders, classicGroup, consumerGroup, queue,
+	})
+	// These two cost several times as much as any other.
+	if random.IntN(8) == 0 {
+		d.workloads[0] = oneOf(random, transactions, wholeApplication)
+	}
+}
+
+func (d *draw) drawSetup(random *rand.Rand) {
+	d.nodes = oneOf(random, 1, 3, 3, 3, 5)
+	if random.IntN(3) == 0 || d.has(rackReaders) {
+		d.racks = oneOf(random, "abcab", "abcde", "aabbc")[:d.nodes]
+	}
+	d.logDirs = oneOf(random, 1, 1, 2)
+	d.socketBuffer = oneOf(random, 0, 0, 8<<10, 64<<10)
+	d.backup = random.IntN(4) == 0
+	d.tiering = random.IntN(5) == 0 || d.has(transactions) || d.has(wholeApplication)
+	// The application's invariants require that its writes are accepted and its records kept.
+	if random.IntN(2) == 0 && !d.has(wholeApplication) {
+		d.diskSize = oneOf[int64](random, 8<<20, 8<<20, 16<<20)
+		d.fillPercent = oneOf[int64](random, 30, 50, 60, 70, 80, 90, 96)
+	}
+}
+
+func (d *draw) drawTopic(random *rand.Rand, name string) topicDraw {
+	t := topicDraw{
+		name:       name,
+		partitions: oneOf[int32](random, 1, 1, 2, 4),
+		replicas:   min(d.nodes, oneOf(random, 1, 2, 2, 3, 3)),
+		keys:       oneOf(random, 3, 50, 5000),
+	}
+	t.settings = d.drawTopicSettings(random, t.replicas)
+	return t
+}
+
+func (d *draw) drawRounds(random *rand.Rand, faults []string) {
+	var possible []string
+	for _, f := range overlappingFaults() {
+		if f.needs == nil || f.needs(d) {
+			possible = append(possible, f.name)
+		}
+	}
+	d.faults = someOf(random, 2, 4, possible)
+	if faults != nil {
+		d.faults = faults
+	}
+	possible = nil
+	for _, a := range actions() {
+		if a.needs == nil || a.needs(d) {
+			possible = append(possible, a.name)
+		}
+	}
+	d.actions = someOf(random, 2, 4, possible)
+	for range 3 + random.IntN(2) {
+		d.rounds = append(d.rounds, d.drawRound(random))
+	}
+	// Work that follows an action, such as the erasure after a trim, may begin over a minute later.
+	d.rounds[len(d.rounds)-1].rest = 80 * time.Second
+}
+
+func (d *draw) drawRound(random *rand.Rand) round {
+	upTo := func(seconds ...time.Duration) time.Duration {
+		limit := pick(random, seconds) * time.Second
+		return time.Duration(random.Int64N(int64(limit))).Round(time.Millisecond)
+	}
+	r := round{rest: upTo(2, 10, 70)}
+	faultPercent := oneOf(random, 0, 50, 70, 90)
+	for range 1 + random.IntN(9) {
+		s := step{after: upTo(1, 5, 12), seed: random.Uint64()}
+		if random.IntN(100) < faultPercent {
+			s.fault = pick(random, d.faults)
+			s.hold = upTo(2, 10, 20, 30)
+		} else {
+			s.action = pick(random, d.actions)
+		}
+		r.steps = append(r.steps, s)
+	}
+	return r
+}
+
+// describe returns a line for each part of the draw. The steps appear in the log when they happen.
+func (d *draw) describe() []string {
+	disks := "ample disks"
+	if d.isTight() {
+		disks = fmt.Sprintf("disks of %d MiB filled to %d%%", d.diskSize>>20, d.fillPercent)
+	}
+	lines := []string{
+		fmt.Sprintf("nodes: %d, racks: %q, log directories: %d, %s, socket buffers: %d, backup: %t, tiering: %t",
+			d.nodes, d.racks, d.logDirs, disks, d.socketBuffer, d.backup, d.tiering),
+		"broker settings: " + formatSettings(d.settings),
+	}
+	for _, t := range d.topics {
+		lines = append(lines, fmt.Sprintf("topic %s: partitions: %d, replicas: %d, keys: %d, %s",
+			t.name, t.partitions, t.replicas, t.keys, formatSettings(t.settings)))
+	}
+	return append(lines, fmt.Sprintf("workloads: %q, faults: %q, actions: %q", d.workloads, d.faults, d.actions))
+}
+
+func formatSettings(settings map[string]string) string {
+	var pairs []string
+	for _, key := range slices.Sorted(maps.Keys(settings)) {
+		pairs = append(pairs, key+"="+settings[key])
+	}
+	return strings.Join(pairs, " ")
+}

@@ -1,0 +1,363 @@
+package simulation
+
+import (
+	"errors"
+	"fmt"
+	"maps"
+	"math/rand/v2"
+	"slices"
+	"sync"
+	"sync/atomic"
+	"time"
+)
+
+const (
+	// fillTime limits the filling of the disks, which retention or compaction may keep below their level.
+	fillTime = 8 * time.Second
+	// roomWait is how long the operator waits for moves on tight disks before making the disks larger.
+	roomWait = 40 * time.Second
+	// calmDelay is how long after the checks of a round the brokers may still log the effects of its faults.
+	calmDelay = 15 * time.Second
+)
+
+// drawnRun is the life of a cluster whose seed has drawn its setup. The run's own goroutine owns the fields that are
+// not marked otherwise.
+type drawnRun struct {
+	*run
+	draw       *draw
+	watermarks *watermarks
+	created    int // counts the topics
+	active     []activeFault
+	// unfinished completes the actions whose outcome a fault has left open.
+	unfinished []func()
+	// These are about the present round.
+	stepsInRound           int
+	disturbed, losesWrites bool
+	// moved says that the operator has ever asked for a move.
+	moved bool
+	// lingersUntil is when the last effect of the faults that have ended is over.
+	lingersUntil time.Time
+	// watchesUntil is for how long the operator holds unclean elections.
+	watchesUntil time.Time
+
+	// These are for all goroutines.
+	filling  atomic.Bool // the writers fill the disks
+	checking atomic.Bool // the slow consumers must not pause
+
+	mu   sync.Mutex // held to change these, and by other goroutines to read them
+	live []*drawnTopic
+	// calmFrom is when all faults and their effects are over, or zero while there are some.
+	calmFrom time.Time
+}
+
+// RunDrawn draws a setup, settings, workloads, faults and actions of an operator from the seed, and checks what that
+// draw promises. It must be called like Run. Of the options, Faults replaces the kinds of fault that the seed draws.
+func RunDrawn(o Options) Result {
+	d := newDraw(o.Seed, o.Faults)
+	settings := maps.Clone(d.settings)
+	maps.Copy(settings, o.Settings)
+	o.Settings = settings
+	o.Application = d.has(wholeApplication)
+	o.Readers = d.has(transactions)
+	w := newWorld(o)
+	for _, line := range d.describe() {
+		w.journal.printf("draw: %s", line)
+	}
+	for _, name := range o.Faults {
+		if !slices.ContainsFunc(overlappingFaults(), func(f overlappingFault) bool { return f.name == name }) {
+			w.failf("there is no fault %q: choose from those in overlappingFaults", name)
+			return w.end()
+		}
+	}
+	r := w.startDrawn(d)
+	for i, round := range d.rounds {
+		if r.ctx.Err() == nil {
+			r.journal.printf("round %d", i+1)
+			r.play(round)
+		}
+	}
+	r.checkAtTheEnd()
+	for _, t := range r.live {
+		t.stopClients()
+	}
+	return w.end()
+}
+
+func (w *world) startDrawn(d *draw) *drawnRun {
+	w.racks, w.logDirs, w.hasStore = d.racks, d.logDirs, d.hasStore()
+	w.space.size.Store(d.diskSize)
+	w.network.SetBufferSize(d.socketBuffer)
+	r := &drawnRun{draw: d, watermarks: &watermarks{space: w.space, stop: 97}}
+	for key, value := range w.options.Settings {
+		r.watermarks.note(key, value)
+	}
+	w.drawnReplicas = map[string]int{}
+	for _, t := range d.topics {
+		w.drawnReplicas[t.name] = t.replicas
+	}
+	r.run = w.startCluster(d.nodes)
+	r.availability.begin(fault{multiple: true})
+	r.watchers.Go(r.watchWriters)
+	r.journal.watchWarnings(r.checkWarning)
+	r.filling.Store(d.isTight())
+	for _, t := range d.topics {
+		r.createDrawn(t)
+	}
+	r.fillDisks()
+	if r.app != nil {
+		r.check(r.app.Install(r.ctx, r.addresses()))
+		r.startApplication()
+	}
+	if r.options.Readers {
+		r.startReaders()
+	}
+	r.awaitRepair()
+	r.becomeCalm()
+	return r
+}
+
+// fillDisks waits until the writers have filled one disk to the level of the draw.
+func (r *drawnRun) fillDisks() {
+	defer r.filling.Store(false)
+	for began := time.Now(); r.filling.Load() && time.Since(began) < fillTime && r.sleep(fillPause); {
+		for _, n := range r.nodes {
+			for i := range n.logDirs {
+				if n.disk.atMost[i].Load()*100 < r.draw.fillPercent*r.draw.diskSize {
+					continue
+				}
+				if n.disk.measure(i)*100 >= r.draw.fillPercent*r.draw.diskSize {
+					return
+				}
+			}
+		}
+	}
+}
+
+// play runs the steps of a round, lets its faults end, and checks the cluster.
+func (r *drawnRun) play(round round) {
+	r.stepsInRound = 0
+	for _, s := range round.steps {
+		if !r.wait(s.after) {
+			return
+		}
+		r.random = rand.New(rand.NewPCG(s.seed, 0))
+		r.stepsInRound++
+		if s.fault != "" {
+			r.beginFault(s)
+		} else {
+			r.act(s.action)
+		}
+	}
+	for len(r.active) > 0 && r.ctx.Err() == nil {
+		r.wait(time.Until(r.active[0].ends))
+	}
+	r.checkRound()
+	r.sleep(round.rest)
+}
+
+// wait is pass, while the operator may watch for offline partitions.
+func (r *drawnRun) wait(d time.Duration) bool {
+	const interval = 2 * time.Second
+	until := time.Now().Add(d)
+	for time.Until(until) > interval && time.Now().Before(r.watchesUntil) && r.pass(interval) {
+		r.electForOffline()
+	}
+	return r.pass(max(0, time.Until(until)))
+}
+
+// disturb lifts the promises that hold only without faults, until the end of the round.
+func (r *drawnRun) disturb(losesWrites bool) {
+	r.disturbed = true
+	r.losesWrites = r.losesWrites || losesWrites
+	r.availability.suspend()
+	r.mu.Lock()
+	r.calmFrom = time.Time{}
+	r.mu.Unlock()
+	for _, t := range r.live {
+		r.allowLoss(t.allowed, t.allowed.risksOfFaults(r.losesWrites))
+	}
+}
+
+func (r *drawnRun) allowLoss(a *allowances, risks risk) {
+	if risks != 0 {
+		a.addRisks(risks)
+		r.everMayGoBack.Store(true)
+		r.mayGoBack.Store(true)
+		r.responses.Forget()
+	}
+}
+
+func (r *drawnRun) becomeCalm() {
+	r.disturbed, r.losesWrites = false, false
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	if r.calmFrom.IsZero() {
+		r.calmFrom = time.Now().Add(calmDelay + max(0, time.Until(r.lingersUntil)))
+	}
+}
+
+func (r *drawnRun) isCalm() bool {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	return !r.calmFrom.IsZero() && time.Now().After(r.calmFrom)
+}
+
+// rushWriters makes the writers write without a pause, and returns in the middle of that.
+func (r *drawnRun) rushWriters() {
+	for _, h := range r.histories() {
+		wake(h.rush)
+	}
+	r.rush()
+}
+
+// awaitRepair waits until the cluster is whole. The operator does only what the manual asks for: more room for disks
+// that records have filled, and another start for a broker whose disk has failed its start.
+func (r *drawnRun) awaitRepair() {
+	began := time.Now()
+	var enlarged time.Time
+	r.await(ErrNotRepaired, "becoming whole", roomWait+recoveryTime, func() error {
+		full := r.isFull()
+		mayLackRoom := r.moved && time.Since(began) > roomWait
+		if r.draw.isTight() && (full || mayLackRoom) && time.Since(enlarged) > measureTime {
+			enlarged = time.Now()
+			r.journal.printf("enlarge the disks to %d MiB", r.space.size.Add(r.draw.diskSize/2)>>20)
+		}
+		for _, n := range r.nodes {
+			if n.process.failedToStart.Load() {
+				r.journal.printf("start %s again", n.name())
+				r.kill(n)
+				r.start(n)
+			}
+			if err := r.checkNode(n); err != nil {
+				return err
+			}
+		}
+		return nil
+	})
+}
+
+// isFull reports whether records take so much of a tight disk now that its broker may refuse more.
+func (r *drawnRun) isFull() bool {
+	if !r.draw.isTight() {
+		return false
+	}
+	for _, n := range r.nodes {
+		for i := range n.logDirs {
+			n.disk.measure(i)
+		}
+	}
+	return r.watermarks.mayStop(time.Now().Add(measureTime))
+}
+
+// checkRound requires that the cluster recovers from a round, with all records that it must keep.
+func (r *drawnRun) checkRound() {
+	r.awaitRepair()
+	r.responses.Rejoin()
+	if r.mayGoBack.Swap(false) {
+		r.responses.Forget()
+	}
+	r.availability.resume()
+	for _, finish := range r.unfinished {
+		finish()
+	}
+	r.unfinished = nil
+
+	r.checking.Store(true)
+	defer r.checking.Store(false)
+	whole := time.Now()
+	r.rushWriters()
+	r.awaitNewRecords(whole)
+	for _, t := range r.live {
+		r.auditTopic(t, false)
+		r.awaitDelivered(t, whole)
+	}
+	if r.app != nil && r.ctx.Err() == nil {
+		r.checkCoordinator()
+		r.check(r.app.CheckWork(r.ctx))
+	}
+	r.becomeCalm()
+}
+
+// awaitNewRecords waits until every partition has taken a write since a time, and every consumer has got one.
+func (r *drawnRun) awaitNewRecords(since time.Time) {
+	// New records may fill a disk again.
+	await := func(violation error, what string, try func() error) {
+		r.await(violation, what, catchUpTime, func() error {
+			err := try()
+			if err != nil && r.isFull() {
+				r.awaitRepair()
+			}
+			return err
+		})
+	}
+	for _, h := range r.histories() {
+		await(ErrUnavailable, "writing after the round", func() error {
+			if sent, cause := h.waiting(); cause != nil || sent.Before(since) {
+				return fmt.Errorf("%s has taken no write: %v", h.name, cause)
+			}
+			return nil
+		})
+	}
+	for _, t := range r.live {
+		for _, c := range t.consumers {
+			await(ErrStuck, "reading a new record", func() error { return c.checkProgress(since) })
+		}
+	}
+}
+
+// auditTopic checks the records of a topic, and that an unclean election which has lost some was reported.
+func (r *drawnRun) auditTopic(t *drawnTopic, whole bool) {
+	risks := t.allowed.takeRisks()
+	for _, h := range t.histories() {
+		r.await(ErrRecords, "reading "+h.name, promisedWait, func() error {
+			lost, err := r.audit(h, whole, risks)
+			if errors.Is(err, ErrUndeleted) {
+				r.failf("%w%s", err, afterRisk(h))
+			}
+			if lost == 0 {
+				return err
+			}
+			r.journal.printf("%s has lost %d acknowledged records, which this seed allows", h.name, lost)
+			subject := fmt.Sprintf("topic=%s partition=%d ", h.topic, h.index)
+			if risks == ofUncleanElection && !r.journal.hasLine("unclean leader election", subject) {
+				r.failf("%w: %s has lost records, and no unclean election was reported", ErrRecords, h.name)
+			}
+			return nil
+		})
+	}
+}
+
+// awaitDelivered waits until the consumers of a topic have the records that were acknowledged before a time.
+func (r *drawnRun) awaitDelivered(t *drawnTopic, before time.Time) {
+	for _, c := range t.consumers {
+		for _, h := range t.histories() {
+			r.await(ErrSkipped, "catching up", catchUpTime, func() error {
+				if c.checkComplete(h, before) == nil {
+					return nil
+				}
+				_, _ = r.audit(h, false, 0) // retention may have come first; the next round reports an error
+				return c.checkComplete(h, before)
+			})
+		}
+	}
+}
+
+// checkAtTheEnd reads all records once more, from the leaders and from the disks, and asks for the health.
+func (r *drawnRun) checkAtTheEnd() {
+	if r.ctx.Err() != nil {
+		return
+	}
+	r.checkRound()
+	r.await(ErrNotRepaired, "becoming healthy", recoveryTime, r.checkHealth)
+	r.availability.suspend() // a writer that stops leaves its last batch waiting
+	for _, t := range r.live {
+		t.stopClients()
+	}
+	for _, t := range r.live {
+		r.auditTopic(t, true)
+		for _, h := range t.histories() {
+			r.await(ErrNotRepaired, "making the replicas equal", recoveryTime, func() error { return r.checkReplicas(h) })
+		}
+	}
+	r.awaitStored()
+}

@@ -1,0 +1,39 @@
+//go:build simulation
+
+package simulation
+
+import (
+	"fmt"
+	"iter"
+	"os"
+	"slices"
+	"strings"
+	"testing"
+
+	"gregor/internal/testkit/seedtest"
+)
+
+// drawnSeeds returns the seeds that the environment asks for, or else those of CI. A run is not repeated exactly, so
+// CI has seeds that passed many times.
+func drawnSeeds(t *testing.T) iter.Seq[uint64] {
+	if os.Getenv("TEST_SEED") != "" {
+		return seedtest.Range(t, 3)
+	}
+	return slices.Values([]uint64{15, 23, 130})
+}
+
+func TestDrawnSetups(t *testing.T) {
+	for seed := range drawnSeeds(t) {
+		t.Run(fmt.Sprint("seed=", seed), func(t *testing.T) {
+			o := Options{Seed: seed}
+			if *faults != "" {
+				o.Faults = strings.Split(*faults, ",")
+			}
+			result := simulate(t, RunDrawn, o)
+			if result.Violation != nil {
+				report(t, seed, result)
+			}
+			t.Logf("%d responses were checked in %v", result.Responses, result.Lifetime)
+		})
+	}
+}

@@ -1,0 +1,117 @@
+package simulation
+
+import (
+	"context"
+	"fmt"
+	"maps"
+	"slices"
+	"sync"
+
+	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"gregor/broker/internal/testkit/kafkatest"
+)
+
+// drawnTopic is a topic of a drawn run, with a writer for each partition and a consumer for each such workload.
+type drawnTopic struct {
+	topicDraw
+	// identity tells it from earlier topics of the same name.
+	identity  string
+	allowed   *allowances
+	consumers []*consumer
+	// wantedPartitions is more than there are histories while a CreatePartitions has an unknown outcome.
+	wantedPartitions int32
+
+	writing     context.Context
+	stopWriting context.CancelFunc
+	writers     sync.WaitGroup
+
+	mu  sync.Mutex
+	all []*history
+}
+
+func (t *drawnTopic) histories() []*history {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	return slices.Clone(t.all)
+}
+
+// history returns that of a partition, or nil.
+func (t *drawnTopic) history(index int32) *history {
+	if all := t.histories(); index >= 0 && int(index) < len(all) {
+		return all[index]
+	}
+	return nil
+}
+
+func (t *drawnTopic) stopClients() {
+	t.stopWriting()
+	t.writers.Wait()
+	for _, c := range t.consumers {
+		c.kill()
+	}
+}
+
+func (r *drawnRun) histories() (all []*history) {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	for _, t := range r.live {
+		all = append(all, t.histories()...)
+	}
+	return all
+}
+
+// createDrawn creates a topic on a whole cluster, and starts its clients.
+func (r *drawnRun) createDrawn(d topicDraw) {
+	var settings []string
+	for _, key := range slices.Sorted(maps.Keys(d.settings)) {
+		settings = append(settings, key, d.settings[key])
+	}
+	r.create(kafkatest.NewTopic(d.name, d.partitions, int16(d.replicas), settings...))
+	r.created++
+	t := &drawnTopic{
+		topicDraw: d, identity: fmt.Sprint(d.name, r.created), allowed: newAllowances(r.watermarks, d.settings),
+		wantedPartitions: d.partitions,
+	}
+	t.writing, t.stopWriting = context.WithCancel(r.ctx)
+	r.startWriters(t)
+	for _, kind := range consumerKinds() {
+		if !r.draw.has(kind) {
+			continue
+		}
+		c := r.newConsumer(t, kind)
+		if kind == queue {
+			r.configureQueue(c.name)
+		}
+		c.start()
+		t.consumers = append(t.consumers, c)
+	}
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	r.live = append(r.live, t)
+}
+
+// startWriters starts one for each partition that has none.
+func (r *drawnRun) startWriters(t *drawnTopic) {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	for i := int32(len(t.all)); i < t.wantedPartitions; i++ {
+		h := &history{
+			partition: &partition{topic: t.name, index: i, rush: make(chan struct{}, 1)},
+			name:      fmt.Sprint(t.identity, "-", i), allowed: t.allowed,
+			lastOfKey: map[string]int{}, ambiguous: map[string]bool{},
+		}
+		t.all = append(t.all, h)
+		w := &writer{run: r, history: h, keys: t.keys, session: r.client.newSession(int(i)), random: r.fork(), leader: -1}
+		t.writers.Go(func() { w.write(t.writing) })
+	}
+}
+
+// configureQueue has a share group begin at the log start, and try a record as often as it can.
+func (r *drawnRun) configureQueue(group string) {
+	req := kafkatest.IncrementalAlterRequest(kmsg.ConfigResourceTypeGroupConfig, group,
+		kafkatest.Set("share.auto.offset.reset", "earliest"), kafkatest.Set("share.delivery.count.limit", "10"))
+	administer(r.run, "configuring "+group, req, alterCode)
+}
+
+func alterCode(resp *kmsg.IncrementalAlterConfigsResponse) int16 { return resp.Resources[0].ErrorCode }

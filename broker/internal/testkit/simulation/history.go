@@ -1,0 +1,155 @@
+package simulation
+
+import (
+	"errors"
+	"fmt"
+	"hash/crc32"
+	"slices"
+	"strconv"
+	"strings"
+	"sync"
+	"time"
+
+	"gregor/log/batch"
+)
+
+// nameHeader is the header in which a record has the name of its history and its number there. A tombstone has no
+// value that could tell them.
+const nameHeader = "name"
+
+// ErrUndeleted is the violation of a record that is served after its deletion was acknowledged.
+var ErrUndeleted = errors.New("a deleted record is back")
+
+// history is all records that were sent to a partition of a drawn topic. Unlike the type partition, it cannot predict
+// the bytes of the log, because the draw may let the broker compress, stamp, repeat, delete or lose records.
+type history struct {
+	*partition // has the name, and how long the writer has waited
+	// name differs from that of the same partition in an earlier topic of that name.
+	name    string
+	allowed *allowances
+
+	mu        sync.Mutex
+	entries   []*entry
+	lastOfKey map[string]int
+	// ambiguous has the keys whose last record in the log may not be the last that was sent.
+	ambiguous map[string]bool
+	// bytes is an upper limit of what has been appended, and repeatedBytes the part of it that retries may have added.
+	bytes, repeatedBytes int64
+	trimRequested        int64 // the highest offset of any DeleteRecords
+	// start and end are those of the log at the last audit.
+	start, end int64
+}
+
+// entry is a record that was sent.
+type entry struct {
+	number      int
+	key         string
+	sum         uint32 // of the value
+	tombstone   bool
+	sent, acked time.Time
+	bytesBefore int64 // history.bytes before its batch
+	offset      int64 // with which it was acknowledged, or -1
+	epoch       int32 // of its batch at the last audit, or -1
+	// repeatable says that it was sent again in a way that the broker cannot recognize.
+	repeatable bool
+	// trimmed says that a trim beyond it was acknowledged.
+	trimmed bool
+	// gone says that an audit has missed it for an allowed reason, and lost that this was a loss.
+	gone, lost bool
+}
+
+func (e *entry) String() string {
+	return fmt.Sprintf("record %d with offset %d, sent %v ago", e.number, e.offset, time.Since(e.sent).Round(time.Second))
+}
+
+func (e *entry) ackedBefore(t time.Time) bool { return e.offset >= 0 && e.acked.Before(t) }
+
+// add notes a record that is about to be sent, and returns its name.
+func (h *history) add(key string, value []byte) (*entry, batch.RecordHeader) {
+	h.mu.Lock()
+	defer h.mu.Unlock()
+	e := &entry{
+		number: len(h.entries), key: key, sum: crc32.ChecksumIEEE(value), tombstone: value == nil, sent: time.Now(),
+		bytesBefore: h.bytes, offset: -1, epoch: -1,
+	}
+	h.entries = append(h.entries, e)
+	h.lastOfKey[key] = e.number
+	return e, batch.RecordHeader{Key: nameHeader, Value: fmt.Append(nil, h.name, " ", e.number)}
+}
+
+// sending notes a batch before it is sent, either first or in a way that the broker cannot recognize as a repetition.
+func (h *history) sending(entries []*entry, size int, again bool) {
+	h.mu.Lock()
+	defer h.mu.Unlock()
+	stored := int64(size + size/50 + 64) // compression makes random bytes longer
+	h.bytes += stored
+	if !again {
+		return
+	}
+	h.repeatedBytes += stored
+	for _, e := range entries {
+		e.repeatable = true
+		h.ambiguous[e.key] = true
+	}
+}
+
+func (h *history) acknowledge(entries []*entry, offset int64) {
+	h.mu.Lock()
+	defer h.mu.Unlock()
+	for i, e := range entries {
+		e.offset = offset + int64(i)
+		e.acked = time.Now()
+	}
+}
+
+// identify returns the entry of a record that a broker has served or stored. h.mu must be held.
+func (h *history) identify(name, key, value []byte) (*entry, error) {
+	digits, ours := strings.CutPrefix(string(name), h.name+" ")
+	number, err := strconv.Atoi(digits)
+	if !ours || err != nil || number >= len(h.entries) {
+		return nil, fmt.Errorf("%w: %s has the record %q, which was not sent to it", ErrRecords, h.name, name)
+	}
+	e := h.entries[number]
+	if string(key) != e.key || crc32.ChecksumIEEE(value) != e.sum || (value == nil) != e.tombstone {
+		return nil, fmt.Errorf("%w: %s has another key or value in %s", ErrRecords, h.name, e)
+	}
+	return e, nil
+}
+
+// requestTrim returns the offset that leaves a share of the acknowledged records behind, and allows their deletion.
+func (h *history) requestTrim(percent int64) int64 {
+	h.mu.Lock()
+	defer h.mu.Unlock()
+	var end int64
+	for _, e := range slices.Backward(h.entries) {
+		if e.offset >= 0 {
+			end = e.offset + 1
+			break
+		}
+	}
+	start := min(max(h.start, h.trimRequested), end)
+	offset := start + (end-start)*percent/100
+	h.trimRequested = max(h.trimRequested, offset)
+	return offset
+}
+
+// confirmTrim notes that a trim, which was requested at a time, has been acknowledged.
+func (h *history) confirmTrim(offset int64, requested time.Time) {
+	h.mu.Lock()
+	defer h.mu.Unlock()
+	for _, e := range h.entries {
+		if e.ackedBefore(requested) && e.offset < offset {
+			e.trimmed = true
+		}
+	}
+}
+
+// mayBeDeleted reports whether the log start may have passed a record. h.mu must be held.
+func (h *history) mayBeDeleted(e *entry) bool {
+	return e.offset < h.trimRequested || h.allowed.deletes(e.sent, h.bytes-e.bytesBefore+h.repeatedBytes)
+}
+
+// mayBeCompacted reports whether compaction may have removed a record. h.mu must be held.
+func (h *history) mayBeCompacted(e *entry) bool {
+	return h.allowed.compacted && (e.tombstone || h.lastOfKey[e.key] > e.number || h.ambiguous[e.key])
+}

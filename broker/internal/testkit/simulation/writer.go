@@ -1,0 +1,212 @@
+package simulation
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"math"
+	"math/rand/v2"
+	"strings"
+	"time"
+
+	"github.com/twmb/franz-go/pkg/kerr"
+	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"gregor/broker/internal/testkit/kafkatest"
+	"gregor/log/batch"
+)
+
+const (
+	// These limit the large batches. The upper one is below the default of max.message.bytes.
+	minLargeBatch, maxLargeBatch = 16 << 10, 900 << 10
+	// fillPause is the pause between the batches that fill the disks.
+	fillPause = 50 * time.Millisecond
+)
+
+// ErrRefused is the violation of a write that is refused for no reason that the manual gives.
+var ErrRefused = errors.New("refused without a reason")
+
+// writer writes to a partition of a drawn topic with acks=all, and repeats each batch until it is acknowledged.
+type writer struct {
+	run     *drawnRun
+	history *history
+	keys    int
+	session *session
+	random  *rand.Rand
+	// producer is nil for a plain writer, and until an idempotent one has an id.
+	producer *batch.Producer
+	leader   int32 // -1 if unknown
+}
+
+// pending is a batch that waits for its acknowledgement.
+type pending struct {
+	entries []*entry
+	values  [][]byte
+	names   []batch.RecordHeader
+	codec   batch.Codec
+	size    int // of the values
+	// sent says that a broker may have it, and encoded is what was sent under the present producer id.
+	sent    bool
+	encoded []byte
+}
+
+// write writes until stop ends. The last batch may then be unacknowledged.
+func (w *writer) write(stop context.Context) {
+	defer w.session.close()
+	for w.run.filling.Load() && stop.Err() == nil {
+		w.deliver(stop, w.nextBatch(8, int(w.run.draw.diskSize/256)))
+		w.run.sleep(fillPause)
+	}
+	repeat(stop, w.random, w.history.rush, func() {
+		w.deliver(stop, w.nextBatch(1+w.random.IntN(3), w.batchSize()))
+	})
+}
+
+func (w *writer) batchSize() int {
+	d := w.run.draw
+	switch n := w.random.IntN(16); {
+	case n == 0:
+		return 1500 // more than one packet
+	case n == 1 && d.has(largeBatches):
+		size := int(minLargeBatch * math.Pow(maxLargeBatch/minLargeBatch, w.random.Float64()))
+		if d.isTight() {
+			return min(size, int(d.diskSize/100)) // so that one batch is not the whole reserve
+		}
+		return size
+	}
+	return 3 + w.random.IntN(200)
+}
+
+func (w *writer) nextBatch(records, size int) *pending {
+	p := &pending{size: min(size, w.history.allowed.largestValues())}
+	if w.random.IntN(16) == 0 {
+		p.codec = oneOf(w.random, batch.Snappy, batch.LZ4)
+	}
+	noise := rand.NewChaCha8([32]byte{byte(w.random.Uint32()), byte(w.random.Uint32()), byte(w.random.Uint32())})
+	for range records {
+		var value []byte
+		if !w.history.allowed.compacted || w.random.IntN(8) > 0 {
+			value = make([]byte, p.size/records)
+			_, _ = noise.Read(value) // never fails
+		}
+		e, name := w.history.add(fmt.Sprint(w.random.IntN(w.keys)), value)
+		p.entries = append(p.entries, e)
+		p.values = append(p.values, value)
+		p.names = append(p.names, name)
+	}
+	return p
+}
+
+func (w *writer) deliver(stop context.Context, p *pending) {
+	w.history.partition.add(nil) // the history has the content
+	for ; stop.Err() == nil; w.run.sleep(retryBackoff * 3) {
+		offset, err := w.send(stop, p)
+		if err == nil {
+			w.history.acknowledge(p.entries, offset)
+			w.history.attempted(nil)
+			if w.producer != nil {
+				w.producer.Sequence += int32(len(p.entries))
+			}
+			return
+		}
+		w.history.attempted(err)
+		w.leader = -1
+		if errors.Is(err, kerr.RecordListTooLarge) {
+			// The operator has lowered segment.bytes. An earlier attempt may still have been stored.
+			w.history.sending(p.entries, 0, true)
+			w.producer = nil
+			return
+		}
+		if errors.Is(err, kerr.OutOfOrderSequenceNumber) && w.history.allowed.hasBeenAtRisk() {
+			// The leader may lack earlier batches for good, so the writer starts over as real producers do.
+			w.producer, p.encoded = nil, nil
+		}
+	}
+}
+
+func (w *writer) send(ctx context.Context, p *pending) (offset int64, err error) {
+	if w.producer == nil && !w.run.draw.has(plainWriters) {
+		if err := w.initProducer(ctx); err != nil {
+			return -1, err
+		}
+	}
+	if w.leader < 0 {
+		if w.leader, err = w.session.findLeader(ctx, w.history.partition); err != nil {
+			return -1, err
+		}
+	}
+	if p.encoded == nil || w.producer == nil {
+		w.encode(p)
+	}
+	const timeout = 5 * time.Second
+	req := kafkatest.ProduceRequest(w.history.topic, w.history.index, -1, p.encoded)
+	req.TimeoutMillis = int32((timeout - shortTimeout).Milliseconds())
+	resp, err := ask[*kmsg.ProduceResponse](ctx, w.session, w.leader, timeout, req)
+	if err != nil {
+		return -1, err
+	}
+	result := resp.Topics[0].Partitions[0]
+	if err := refusal(w.leader, result.ErrorCode); err != nil {
+		err = fmt.Errorf("%w %s", err, kafkatest.Text(result.ErrorMessage))
+		if !w.mayBeRefused(p, err) {
+			w.run.failf("%w: a write to %s: %v", ErrRefused, w.history.name, err)
+		}
+		return -1, err
+	}
+	return result.BaseOffset, nil
+}
+
+func (w *writer) initProducer(ctx context.Context) error {
+	node := w.session.anyNode()
+	resp, err := ask[*kmsg.InitProducerIDResponse](ctx, w.session, node, 2*shortTimeout, kmsg.NewPtrInitProducerIDRequest())
+	if err != nil {
+		return err
+	}
+	if resp.ErrorCode == 0 {
+		w.producer = &batch.Producer{ID: resp.ProducerID, Epoch: resp.ProducerEpoch}
+	}
+	return refusal(node, resp.ErrorCode)
+}
+
+// encode makes a batch that the broker takes for a new one.
+func (w *writer) encode(p *pending) {
+	var builder batch.Builder
+	builder.Reset(batch.Options{LeaderEpoch: -1, Codec: p.codec, Producer: w.producer})
+	size := batch.HeaderSize
+	for i, e := range p.entries {
+		const overhead = 64 // the key, the header and the lengths
+		builder.Append(e.sent.UnixMilli(), []byte(e.key), p.values[i], p.names[i])
+		size += len(p.values[i]) + overhead
+	}
+	var err error
+	p.encoded, err = builder.Finish(nil)
+	w.run.check(err)
+	w.history.sending(p.entries, size, p.sent)
+	p.sent = true
+}
+
+// mayBeRefused reports whether an error in a response has a reason. watchWriters limits how long it may last.
+func (w *writer) mayBeRefused(p *pending, err error) bool {
+	switch {
+	case errors.Is(err, kerr.KafkaStorageError):
+		forSpace := strings.Contains(err.Error(), stopPercent)
+		return w.run.watermarks.mayStop(time.Now()) || (!forSpace && !w.run.isCalm())
+	case errors.Is(err, kerr.RecordListTooLarge):
+		return p.size > w.history.allowed.largestValues()
+	case errors.Is(err, kerr.OutOfOrderSequenceNumber):
+		return true // it may come from a deposed leader
+	}
+	return kerr.IsRetriable(err) && !errors.Is(err, kerr.CorruptMessage)
+}
+
+// watchWriters fails the run if a writer waits for too long while there is no fault and no full disk.
+func (r *drawnRun) watchWriters() {
+	for r.sleep(time.Second) {
+		for _, h := range r.histories() {
+			since, cause := h.waiting()
+			if cause != nil && r.availability.waited(since) && !r.watermarks.mayStop(time.Now().Add(-promisedWait)) {
+				r.failf("%w: %s has taken no write for %v: %v", kindOfWait(cause), h.name, promisedWait, cause)
+			}
+		}
+	}
+}
