@@ -111,15 +111,16 @@ unit-short:
 	go test -short $(TESTFLAGS) ./...
 
 # With TEST_SEEDS or TEST_DURATION, the test binary starts a process for each seed. It then runs without go test, so that
-# its summary is the last line.
-SIMULATION_TEST = go test $(TESTFLAGS) -tags invariants,simulation -ldflags=-checklinkname=0
+# its summary is the last line. TEST_COVER=./log/...,./wire has it report what no seed has reached in those packages.
+SIMULATION_TEST = go test $(TESTFLAGS) -tags invariants,simulation -ldflags=-checklinkname=0 \
+	$(if $(TEST_COVER),-coverpkg=$(TEST_COVER))
 simulation: ## Run clusters through faults on virtual time; TEST_SEED=100 TEST_DURATION=10m runs new seeds on all cores
 ifeq ($(TEST_SEEDS)$(TEST_DURATION),)
 	$(SIMULATION_TEST) -v -timeout 3h ./broker/internal/testkit/simulation $(SIMULATION)
 else
 	@dir=$$(mktemp -d) && trap 'rm -rf "$$dir"' EXIT && trap : INT TERM && \
 	$(SIMULATION_TEST) -c -o "$$dir/simulation" ./broker/internal/testkit/simulation && \
-	"$$dir/simulation" -first-seed $(or $(TEST_SEED),0) -seeds $(or $(TEST_SEEDS),0) \
+	GOCOVERDIR="$$dir" "$$dir/simulation" -first-seed $(or $(TEST_SEED),0) -seeds $(or $(TEST_SEEDS),0) \
 		-duration $(or $(TEST_DURATION),0) $(SIMULATION)
 endif
 

@@ -11,6 +11,7 @@ import (
 	"os"
 	"os/exec"
 	"os/signal"
+	"path/filepath"
 	"runtime"
 	"slices"
 	"strings"
@@ -111,9 +112,15 @@ func runCampaign() (none campaign.Summary, err error) {
 	}
 	defer os.RemoveAll(files)
 
+	measured := testing.CoverMode() != ""
+	var coverage campaign.Coverage
 	process := func(ctx context.Context, seed uint64) campaign.Exit {
 		test := cmp.Or(*onlyTest, "^"+testOf(seed)+"$")
 		args := []string{"-test.run", test, "-test.timeout", seedTimeout.String(), "-logs", logs, "-scratch", files}
+		profile := filepath.Join(files, fmt.Sprint(seed, ".cover"))
+		if measured {
+			args = append(args, "-test.coverprofile", profile)
+		}
 		c := exec.CommandContext(ctx, program, append(args, seedFlags()...)...)
 		c.Env = append(os.Environ(), fmt.Sprint("TEST_SEED=", seed), "TEST_SEEDS=1")
 		output, err := c.CombinedOutput()
@@ -121,14 +128,29 @@ func runCampaign() (none campaign.Summary, err error) {
 		if state := c.ProcessState; state != nil {
 			exit.CPU = state.UserTime() + state.SystemTime()
 		}
+		if measured && err == nil {
+			exit.Failure = addProfile(&coverage, profile)
+		}
 		return exit
 	}
 	ctx, stop := signal.NotifyContext(context.Background(), os.Interrupt, syscall.SIGTERM)
 	defer stop()
-	return campaign.Run(ctx, campaign.Config{
+	summary := campaign.Run(ctx, campaign.Config{
 		First: *firstSeed, Count: *seedCount, Duration: *duration, Workers: *workers, Logs: logs,
 		Process: process, Repeat: repeatCommand, Out: os.Stdout,
-	}), nil
+	})
+	if measured {
+		fmt.Print(&coverage)
+	}
+	return summary, nil
+}
+
+func addProfile(coverage *campaign.Coverage, name string) error {
+	profile, err := os.ReadFile(name)
+	if err != nil {
+		return err
+	}
+	return errors.Join(coverage.Add(string(profile)), os.Remove(name))
 }
 
 // checkSelection refuses a -run that matches no test, with which every seed would pass.
