@@ -76,12 +76,15 @@ func (d *disk) logDirOf(name string) int {
 func (d *disk) Device(dir string) (uint64, error) { return uint64(d.logDirOf(dir)), nil }
 
 // measure returns the bytes in a log directory.
-func (d *disk) measure(logDir int) int64 {
+func (d *disk) measure(logDir int) int64 { return d.measureWith(logDir, 0) }
+
+// measureWith is measure for a disk that is asked to keep further bytes.
+func (d *disk) measureWith(logDir int, wanted int64) int64 {
 	used, passing := sizeBelow(d.stored, d.logDirs[logDir])
 	if d.isFaulty() {
 		passing = 0 // the broker may be unable to remove them
 	}
-	d.space.note(used-passing, d.space.size.Load())
+	d.space.note(used-passing+wanted, d.space.size.Load())
 	d.atMost[logDir].Store(used)
 	return used
 }
@@ -116,7 +119,11 @@ func (d *disk) overflows(op faultfs.Op) bool {
 	if info, err := d.stored.Stat(op.Name); err == nil {
 		growth = op.Off + int64(op.Len) - info.Size()
 	}
-	if growth > 0 && d.measure(logDir)+growth > size {
+	wanted := growth
+	if isPassing(op.Name) || isPassing(filepath.Dir(op.Name)) {
+		wanted = 0
+	}
+	if growth > 0 && d.measureWith(logDir, wanted)+growth > size {
 		d.refused.Store(true)
 		return true
 	}
