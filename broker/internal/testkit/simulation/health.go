@@ -69,6 +69,7 @@ func (r *drawnRun) checkWarning(line string) {
 	switch {
 	case mentions(deletePercent) && r.watermarks.mayDelete(time.Now()):
 	case mentions(waitsForRoom) && r.draw.isTight():
+	case mentions("a share group reads a compacted topic") && r.draw.has(compaction):
 	case mentions("dangerous setting", "records were deleted before a group had finished them"):
 		// The draw has chosen the setting, and the audit judges the deletion.
 	default:
