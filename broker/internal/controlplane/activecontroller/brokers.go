@@ -171,6 +171,9 @@ func (t *term) announceBrokers(live *cluster.Snapshot) {
 	}
 	t.announcer.SetBrokers(brokers)
 	t.topics.AnnounceDeletions()
-	t.retryRemovals()
+	// A new reading often has the same brokers. A retry leads to the next reading, so it would repeat without a pause.
+	if t.announced == nil || len(missingFrom(t.announced, live)) > 0 || !maps.Equal(withheld, t.withheld) {
+		t.retryRemovals()
+	}
 	t.announced, t.withheld = live, withheld
 }

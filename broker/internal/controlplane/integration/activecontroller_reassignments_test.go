@@ -133,6 +133,27 @@ func TestReplicaOfAbsentBrokerIsDeleted(t *testing.T) {
 	}
 }
 
+// A partition without a leader has the controller read the brokers again whenever it handles the topic. If that repeated
+// the deletion of the removed replica, the controller would never wait, and virtual time would stand still.
+func TestControllerRestsWhileARemovalIsPendingAndAPartitionHasNoLeader(t *testing.T) {
+	brokertest.Run(t, func(t testing.TB) {
+		c := startOnZooKeeper(t, 2, []int32{0})
+		grow := kafkatest.CreatePartitionsRequest("a", 2, []int32{1})
+		grown := kafkatest.Do[*kmsg.CreatePartitionsResponse](c.admin(), 3, grow)
+		kafkatest.WantCode(t, "growing", grown.Topics[0].ErrorCode, nil)
+		c.Brokers[1].Stop()
+		waittest.For(t, func() bool { return c.State("a", 1).Leader < 0 })
+
+		// Broker 9 never confirms that it has deleted the replica which the cancellation takes from it.
+		c.addStalledBroker()
+		c.reassign(nil, 0, 9)
+		c.reassign(nil)
+		c.reassign(kerr.NoReassignmentInProgress)
+		c.produce("second")
+		c.waitForLeader(0, "first", "second")
+	})
+}
+
 // The tool's node keeps what is in progress, and loses what is complete, invalid or cancelled.
 func TestReassignmentByTool(t *testing.T) {
 	brokertest.Run(t, func(t testing.TB) {
