@@ -88,7 +88,8 @@ func (s *Server) lacksClientAuth(listener string, prefixed bool, value string) b
 	}
 	auth := s.Lookup(listener, "", clientAuthKey)
 	if protocol.SASL() && auth.Scope != ScopeListener {
-		return prefixed // KIP-684: the general key does not apply
+		// KIP-684: the general key does not apply. Without listeners, it can be meant for no other listener.
+		return prefixed || (value == "REQUIRED" && !s.given("listeners"))
 	}
 	return !strings.EqualFold(auth.Value, value)
 }
@@ -136,7 +137,7 @@ func (b *builder) isController(listener string) bool {
 func (b *builder) ignoredClientAuth(name string) {
 	s := b.server
 	// The default listener is named PLAINTEXT, but listener.security.protocol.map can give it any protocol.
-	open := slices.ContainsFunc(s.Listeners, func(l Listener) bool { return s.isPlaintext(l.Name) })
+	open := slices.ContainsFunc(s.Listeners, func(l Listener) bool { return !s.requiresCertificate(l.Name) })
 	if name == clientAuthKey && !s.given("listeners") && open {
 		b.fail(name, "would let in clients without a certificate, because listeners is not set; "+
 			"set listeners=SSL://HOST:PORT, or remove this line")

@@ -58,8 +58,7 @@ func TestIntactProtectionIsAccepted(t *testing.T) {
 		mapped + required,
 		cluster + mapped + required,
 		"host.name=a\nport=1\n" + mapped + required,
-		protocolMapKey + "=PLAINTEXT:SASL_SSL\n" + required,
-		protocolMapKey + "=PLAINTEXT:SASL_PLAINTEXT\n" + required,
+		protocolMapKey + "=PLAINTEXT:SASL_SSL\n" + required + "listener.name.plaintext." + required,
 		// The right spelling would change nothing.
 		"listeners=SASL_SSL://:1\nssl.client.authentication=required",
 		"listeners=SSL://:1\nssl.client.auth=requested\nssl.client.auht=requested",
@@ -87,6 +86,18 @@ func TestIntactProtectionIsAccepted(t *testing.T) {
 	} {
 		wantRejected(t, text, want)
 	}
+}
+
+func TestDefaultListenerMustRequireTheCertificate(t *testing.T) {
+	const mapped = protocolMapKey + "=PLAINTEXT:"
+	for _, text := range []string{
+		mapped + "SASL_SSL",
+		mapped + "SASL_PLAINTEXT",
+		mapped + "SSL\nlistener.name.plaintext.ssl.client.auth=requested",
+	} {
+		wantRejected(t, text+"\nssl.client.auth=required", "without a certificate")
+	}
+	wantRejected(t, mapped+"SASL_SSL\nssl.client.auht=required", "write ssl.client.auth,")
 }
 
 func TestMistypedSecurityVariablesAreRefused(t *testing.T) {
