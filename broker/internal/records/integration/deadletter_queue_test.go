@@ -151,6 +151,23 @@ func TestDeadLettersAreCompressedOnlyToFit(t *testing.T) {
 	}
 }
 
+func TestDeadLetterKeepsItsCodecIfGzipDoesNotFit(t *testing.T) {
+	t.Parallel()
+	noise := make([]byte, 50_000) // longer than the window of gzip
+	_, _ = rand.NewChaCha8([32]byte{}).Read(noise)
+	f := startDeadLetters(t)
+	f.client.CreateTopic("dlq.jobs", 1, acceptKey, "true", "max.message.bytes", "200000")
+	configure(f.client, "dlq.jobs", true)
+	f.produce(batch.Zstd, strings.Repeat(string(noise), 10), "small")
+	f.reject(0, 1)
+	f.awaitDone(2)
+
+	got := f.client.StoredEntries("dlq.jobs")
+	if len(got) != 2 || got[0].Codec != batch.Zstd || got[1].Codec != batch.None {
+		t.Errorf("stored %+v, want one batch with zstd and one without compression", got)
+	}
+}
+
 func TestManyLettersShareBatches(t *testing.T) {
 	t.Parallel()
 	f := startDeadLetters(t)

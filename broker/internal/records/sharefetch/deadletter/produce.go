@@ -10,6 +10,7 @@ import (
 	"gregor/broker/internal/core/kafkaerr"
 	"gregor/broker/internal/records/produce"
 	"gregor/broker/internal/replication/replica"
+	"gregor/log/batch"
 )
 
 // commitTimeout is how long another broker waits for its followers. It is long because each retry is a duplicate.
@@ -30,8 +31,17 @@ func (w *Writer) produceFitting(ctx context.Context, target *replica.Partition, 
 		switch tooLarge := code == kerr.MessageTooLarge || code == kerr.RecordListTooLarge; {
 		case tooLarge && b.records > 1:
 			plan.maxRecords = b.records / 2
+		case tooLarge && b.sourceCodec != batch.None && plan.codec == batch.None:
+			// The record may have fitted into its own topic only because it was compressed. The readers of the dead
+			// letters may lack its codec, but every consumer reads gzip.
+			plan.maxRecords = 1
+			plan.codec = batch.Gzip
+		case tooLarge && b.sourceCodec != batch.None && plan.codec != b.sourceCodec:
+			// gzip misses repetitions over 32 KiB apart. Without a copy, the job is lost or holds up its queue.
+			plan.codec = b.sourceCodec
 		case tooLarge && plan.copy && !plan.mustCopy && b.uncopied == 0:
 			plan.maxRecords = 1
+			plan.codec = batch.None
 			plan.whyUncopied = fmt.Sprintf(
 				"the record is too large for the dead-letter topic, whose max.message.bytes is %d",
 				target.Topic.Config().MaxMessageBytes)

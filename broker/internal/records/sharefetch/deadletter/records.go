@@ -57,6 +57,7 @@ type batchPlan struct {
 	delayed bool
 	// whyUncopied, if set, replaces the copy.
 	whyUncopied string
+	codec       batch.Codec
 	timestamp   int64
 	maxBytes    int
 	maxRecords  int64
@@ -66,6 +67,8 @@ type batchPlan struct {
 type built struct {
 	bytes   []byte
 	records int64
+	// sourceCodec is the codec that the last record has in its own topic.
+	sourceCodec batch.Codec
 	// uncopied counts the records that should have been copied. The other fields are about the first of them.
 	uncopied      int64
 	firstUncopied int64
@@ -74,7 +77,7 @@ type built struct {
 
 func (p *batchPlan) build(ctx context.Context) (b built, err error) {
 	var builder batch.Builder
-	builder.Reset(batch.Options{})
+	builder.Reset(batch.Options{Codec: p.codec})
 	ctx, cancel := context.WithTimeout(ctx, loadTimeout)
 	defer cancel()
 	source := cursor{partition: p.source, log: wholelog.Waiting(ctx, p.source)}
@@ -112,11 +115,6 @@ letters:
 			if b.records > 0 && size > min(p.maxBytes, maxBatchBytes) {
 				break letters
 			}
-			if size > p.maxBytes && record.compressed {
-				// The record may have fitted into its own topic only because it was compressed. The readers of the
-				// dead letters may lack its codec, but every consumer reads gzip.
-				builder.Reset(batch.Options{Codec: batch.Gzip})
-			}
 			builder.Append(p.timestamp, record.key, record.value, own...)
 			b.note(offset, record)
 		}
@@ -139,6 +137,7 @@ func (p *batchPlan) keeps(header string) bool {
 
 func (b *built) note(offset int64, r original) {
 	b.records++
+	b.sourceCodec = r.codec
 	if r.missing == "" {
 		return
 	}

@@ -21,17 +21,17 @@ const loadTimeout = 2 * time.Second
 type original struct {
 	key, value []byte
 	headers    batch.Headers
-	compressed bool // in its topic
+	codec      batch.Codec // of the record's batch
 	// missing says why there is nothing to copy. Trying again would not help.
 	missing string
 }
 
 // cursor reads the records of a partition at ascending offsets, and decodes each batch only once.
 type cursor struct {
-	partition  *replica.Partition
-	log        wholelog.Log
-	end        int64 // the offset after the current batch
-	compressed bool
+	partition *replica.Partition
+	log       wholelog.Log
+	end       int64 // the offset after the current batch
+	codec     batch.Codec
 	// unusable says why the rest of the batch cannot be copied.
 	unusable string
 	reader   batch.Reader
@@ -52,7 +52,7 @@ func (c *cursor) read(offset int64) (original, error) {
 	if !c.more || c.record.Offset > offset {
 		return original{missing: cmp.Or(c.unusable, recordGone)}, nil
 	}
-	return original{key: c.record.Key, value: c.record.Value, headers: c.record.Headers, compressed: c.compressed}, nil
+	return original{key: c.record.Key, value: c.record.Value, headers: c.record.Headers, codec: c.codec}, nil
 }
 
 // load moves to the first batch that ends at or after offset.
@@ -81,7 +81,7 @@ func (c *cursor) load(offset int64) error {
 		err = batch.Verify(stored)
 	}
 	if err == nil {
-		c.end, c.compressed = entry.LastOffset+1, entry.Codec != batch.None
+		c.end, c.codec = entry.LastOffset+1, entry.Codec
 		err = c.reader.Reset(stored, 0)
 	}
 	switch header := c.reader.Header(); {
