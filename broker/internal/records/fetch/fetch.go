@@ -49,6 +49,8 @@ type fetch struct {
 	metered  bool                 // client quotas apply
 	kafkaGo  bool                 // see isKafkaGo
 
+	refusalDecided, refusing bool // see refuses
+
 	emptyBatches emptyBatchRule // for consumers
 	turns        turns
 

@@ -155,12 +155,11 @@ type client struct {
 	fetch   *fetch            // the last one
 	reply   wire.Reply
 	woken   atomic.Bool
-	// software is what it has called itself in ApiVersions.
-	software string
+	conn    *wire.ConnInfo
 }
 
 func (b *leader) newClient(version int16, replicaID int32) *client {
-	c := &client{broker: b, request: kmsg.NewFetchRequest()}
+	c := &client{broker: b, request: kmsg.NewFetchRequest(), conn: new(wire.ConnInfo)}
 	r := &c.request
 	r.Version, r.ReplicaID, r.ReplicaState.ID = version, replicaID, replicaID
 	r.SessionEpoch, r.MinBytes, r.MaxBytes = 0, 1, 1<<20
@@ -194,8 +193,7 @@ func (c *client) send(wait time.Duration) *client {
 	b, r := c.broker, c.request
 	r.MaxWaitMillis = int32(wait.Milliseconds())
 	c.request.Topics, c.request.ForgottenTopics = nil, nil
-	conn := &wire.ConnInfo{SoftwareName: c.software}
-	parsed := &wire.Request{Version: r.Version, Body: &r, Conn: conn, Wake: func() { c.woken.Store(true) }}
+	parsed := &wire.Request{Version: r.Version, Body: &r, Conn: c.conn, Wake: func() { c.woken.Store(true) }}
 	var err error
 	c.fetch, err = b.handler.newFetch(&r, b.router.Identify(parsed))
 	must(b.t, err)

@@ -74,8 +74,7 @@ type Handler struct {
 	repeats      repeats
 	refetches    refetches
 	redirects    visits // of consumers that this broker, as the leader, has sent to a follower
-	refusals     visits // of consumers that this broker, as a follower, has answered with an error
-	endWaits     visits // of consumers that wait for an end which too few replicas can confirm
+	refusals     visits // of connections that this broker, as a follower, has last answered with an error
 	refetched    func(l *log.Log, offset int64, bytes int)
 	maxBytes     int32 // fetch.max.bytes
 	rackAware    bool

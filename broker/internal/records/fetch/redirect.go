@@ -32,7 +32,7 @@ func (f *fetch) redirectToFollower(p *partitionFetch) {
 		return
 	}
 	// A consumer that returns with the same offset got nothing from the follower, and would only go back and forth.
-	if _, returned := f.handler.redirects.note(f.visitOf(p), f.arrived); returned {
+	if returned := f.handler.redirects.note(f.visitOf(p), f.arrived); returned {
 		return
 	}
 	p.preferred, p.redirected = follower, true
@@ -73,18 +73,28 @@ func (f *fetch) redirectToLeader(p *partitionFetch) {
 	if _, reachable := f.handler.brokers.Node(f.req.Conn, leader); !reachable || leader == f.handler.brokers.Self {
 		return
 	}
-	// A consumer that sends no epoch may take this broker for the leader, and only an error makes it refresh its
-	// metadata. So it gets an error and the redirect in turns.
-	if p.errorCode != 0 && p.CurrentLeaderEpoch == replica.NoEpoch {
-		at := f.visitOf(p)
-		if _, repeated := f.handler.refusals.note(at, f.arrived); !repeated {
-			p.fail(kerr.NotLeaderForPartition) // the real error may be one that reaches the application
-			return
-		}
-		f.handler.refusals.forget(at)
+	if p.errorCode != 0 && p.CurrentLeaderEpoch == replica.NoEpoch && f.refuses() {
+		p.fail(kerr.NotLeaderForPartition) // the real error may be one that reaches the application
+		return
 	}
 	p.errorCode = 0
 	p.preferred, p.redirected = leader, true
+}
+
+// refuses reports whether this response has errors in place of redirects to the leader. A consumer that sends no epoch
+// may take this broker for the leader, and only an error makes it refresh its metadata. So its connection gets errors
+// and redirects in turns. All partitions share the turn, because KafkaJS discards the whole response at any error.
+func (f *fetch) refuses() bool {
+	if f.refusalDecided {
+		return f.refusing
+	}
+	connection := visit{conn: f.req.Conn.ID}
+	refusedLast := f.handler.refusals.note(connection, f.arrived)
+	if refusedLast {
+		f.handler.refusals.forget(connection)
+	}
+	f.refusalDecided, f.refusing = true, !refusedLast
+	return f.refusing
 }
 
 // leaderMayServe reports whether the consumer got nothing from this broker for a reason that the leader may not have.

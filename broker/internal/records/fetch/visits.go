@@ -13,7 +13,7 @@ const (
 	maxVisits    = 1 << 16
 )
 
-// visit is a consumer's connection at one offset of a partition.
+// visit is a consumer's connection at one offset of a partition, or the connection as a whole.
 type visit struct {
 	conn      uint64
 	partition logdir.TopicPartition
@@ -29,27 +29,25 @@ func (f *fetch) visitOf(p *partitionFetch) visit {
 type visits struct {
 	mu    sync.Mutex
 	since time.Time
-	first map[visit]time.Time
+	seen  map[visit]bool
 }
 
-// note records a visit. It reports whether the same one was noted before, and how long ago it first was.
-func (v *visits) note(at visit, now time.Time) (age time.Duration, repeated bool) {
+// note records a visit. It reports whether the same one was noted before.
+func (v *visits) note(at visit, now time.Time) (repeated bool) {
 	v.mu.Lock()
 	defer v.mu.Unlock()
 	if now.Sub(v.since) > visitsMemory {
-		v.since, v.first = now, map[visit]time.Time{}
+		v.since, v.seen = now, map[visit]bool{}
 	}
-	if first, ok := v.first[at]; ok {
-		return now.Sub(first), true
+	repeated = v.seen[at]
+	if len(v.seen) < maxVisits {
+		v.seen[at] = true
 	}
-	if len(v.first) < maxVisits {
-		v.first[at] = now
-	}
-	return 0, false
+	return repeated
 }
 
 func (v *visits) forget(at visit) {
 	v.mu.Lock()
 	defer v.mu.Unlock()
-	delete(v.first, at)
+	delete(v.seen, at)
 }

@@ -18,13 +18,6 @@ import (
 // wait of 0 is kept, because such a client sets its own pace.
 const minErrorDelay = 500 * time.Millisecond
 
-// maxEndWait is how long a reader waits for an end that too few replicas can confirm, before it is told. A follower
-// that only restarts may be back by then.
-const maxEndWait = 5 * time.Second
-
-// librdkafka is the software name of kcat. Bindings for other languages mostly send their own.
-const librdkafka = "librdkafka"
-
 // unknownOffset is a watermark that the broker cannot tell. Clients never take it for the end of a partition.
 const unknownOffset = -1
 
@@ -81,30 +74,10 @@ func (p *partitionFetch) endIsUnconfirmed(high int64) bool {
 func (f *fetch) settleWithheld(p *partitionFetch) {
 	switch {
 	case f.hasWaitedInVain(p):
-		f.handler.endWaits.forget(f.visitOf(p)) // a client that goes on is told again after the next wait
 		p.fail(kerr.NotEnoughReplicas)
 	case f.isForOnePartition():
 		p.fail(p.withheld)
 	}
-}
-
-// hasWaitedInVain reports whether a reader is to be told that the end stays unconfirmed until more replicas are back.
-// Neither end is safe to report meanwhile: the high watermark may be short of acknowledged records, and the next
-// leader may lack those above it.
-//
-// Only librdkafka is told. It finds the end in Fetch responses, retries the usual errors silently and for ever, and
-// passes this one to the application but goes on fetching. Java would throw, and services would stop that only wait
-// for new records.
-func (f *fetch) hasWaitedInVain(p *partitionFetch) bool {
-	if p.highWatermark != unknownOffset || f.req.Conn.SoftwareName != librdkafka {
-		return false
-	}
-	if !p.endIsUnconfirmed(p.partition.Log.HighWatermark()) || p.partition.CanCommit() {
-		return false
-	}
-	waited, _ := f.handler.endWaits.note(f.visitOf(p), f.arrived)
-	// kcat exits at the error, so the records of the other partitions come first.
-	return waited >= maxEndWait && f.bytesRead == 0
 }
 
 // mayHaveSuccessor reports whether another broker may lead p by now, and have records that this one lacks.

@@ -12,37 +12,72 @@ import (
 	"gregor/broker/controller"
 	"gregor/broker/internal/replication/isr"
 	"gregor/broker/internal/replication/replica"
+	"gregor/wire"
 )
 
-// newUnsureLeader returns the new leader of two partitions with min.insync.replicas=2. Partition 0 has one record above
-// its high watermark, which the last leader may have acknowledged.
+// electForBoth sets the leader of two partitions with min.insync.replicas=2.
+func electForBoth(b *leader, leader, epoch int32, inSync ...int32) {
+	state := replica.PartitionUpdate{Partition: controller.Partition{
+		Replicas: []int32{0, 1, 2}, ISR: inSync, Leader: leader, LeaderEpoch: epoch, Version: 1000 * epoch,
+	}}
+	_, err := b.Apply(context.Background(), []replica.Update{{
+		Name: "a", ID: [16]byte{'a'}, Config: map[string]string{"min.insync.replicas": "2"}, Lead: true,
+		Partitions: map[int32]replica.PartitionUpdate{0: state, 1: state},
+	}})
+	must(b.t, err)
+}
+
+// newUnsureLeader returns the new leader of two partitions. Partition 0 has one record above its high watermark, which
+// the last leader may have acknowledged.
 func newUnsureLeader(t *testing.T, inSync ...int32) *leader {
 	b := newLeader(t)
-	elect := func(leader, epoch int32, inSync ...int32) {
-		state := replica.PartitionUpdate{Partition: controller.Partition{
-			Replicas: []int32{0, 1, 2}, ISR: inSync, Leader: leader, LeaderEpoch: epoch, Version: 1000 * epoch,
-		}}
-		_, err := b.Apply(context.Background(), []replica.Update{{
-			Name: "a", ID: [16]byte{'a'}, Config: map[string]string{"min.insync.replicas": "2"}, Lead: true,
-			Partitions: map[int32]replica.PartitionUpdate{0: state, 1: state},
-		}})
-		must(t, err)
-	}
-	elect(0, 1, 0, 1, 2)
-	must(t, write(b.partition("a", 0), nil))
-	elect(1, 2, 0, 1, 2)
-	elect(0, 3, inSync...)
+	beginOutage(b, inSync...)
 	return b
 }
 
+func beginOutage(b *leader, inSync ...int32) {
+	electForBoth(b, 0, 2, 0, 1, 2)
+	must(b.t, write(b.partition("a", 0), nil))
+	electForBoth(b, 1, 3, 0, 1, 2)
+	electForBoth(b, 0, 4, inSync...)
+}
+
+// startReader returns a connection that has asked for an offset of partition 0.
+func startReader(b *leader, software string) *wire.ConnInfo {
+	conn := &wire.ConnInfo{SoftwareName: software}
+	NoteOffsetLookup(conn, b.partition("a", 0))
+	return conn
+}
+
 // readStart fetches the first partitions from offset 0, outside a session, and returns the result for partition 0.
-func readStart(b *leader, software string, partitions int32) kmsg.FetchResponseTopicPartition {
+func readStart(b *leader, conn *wire.ConnInfo, partitions int32) kmsg.FetchResponseTopicPartition {
 	c := b.newClient(11, consumerID)
-	c.software, c.request.SessionEpoch = software, -1
+	c.conn, c.request.SessionEpoch = conn, -1
 	for n := range partitions {
 		c.name("a", n, 0)
 	}
 	return c.send(0).receive().Topics[0].Partitions[0]
+}
+
+func TestRunningReaderOutlastsAnUnconfirmedEnd(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		b := newLeader(t)
+		electForBoth(b, 0, 1, 0, 1, 2)
+		readers := map[string]*wire.ConnInfo{
+			"started here":           startReader(b, librdkafka),
+			"came with its position": {SoftwareName: librdkafka},
+		}
+		beginOutage(b, 0)
+		for range 3 {
+			for name, conn := range readers {
+				if got := readStart(b, conn, 2); got.ErrorCode != 0 || got.HighWatermark != unknownOffset {
+					t.Errorf("the reader that %s got error %d and end %d", name, got.ErrorCode, got.HighWatermark)
+				}
+				NoteOffsetLookup(conn, b.partition("a", 0)) // as for statistics
+			}
+			time.Sleep(maxEndWait)
+		}
+	})
 }
 
 func TestReaderIsToldThatTheEndCannotBeConfirmed(t *testing.T) {
@@ -70,8 +105,9 @@ func TestReaderIsToldThatTheEndCannotBeConfirmed(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
 				b := newUnsureLeader(t, c.inSync...)
 				b.health = c.followers
+				conn := startReader(b, c.software)
 				for i, want := range []error{c.waiting, c.later, c.waiting, c.later} {
-					got := readStart(b, c.software, c.partitions)
+					got := readStart(b, conn, c.partitions)
 					if err := kerr.ErrorForCode(got.ErrorCode); err != want || got.HighWatermark != unknownOffset {
 						t.Errorf("fetch %d: error %v and end %d, want %v and no end", i, err, got.HighWatermark, want)
 					}
@@ -86,11 +122,12 @@ func TestReaderIsToldThatTheEndCannotBeConfirmed(t *testing.T) {
 func TestRecordsComeBeforeTheReportOfAnUnconfirmedEnd(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		b := newUnsureLeader(t, 0)
-		readStart(b, librdkafka, 2)
+		conn := startReader(b, librdkafka)
+		readStart(b, conn, 2)
 		time.Sleep(maxEndWait)
-		b.elect("a", 1, 1, 0, 4, 0)
+		b.elect("a", 1, 1, 0, 5, 0)
 		must(t, write(b.partition("a", 1), nil))
-		if got := readStart(b, librdkafka, 2); got.ErrorCode != 0 {
+		if got := readStart(b, conn, 2); got.ErrorCode != 0 {
 			t.Errorf("a response with records of another partition has the error %d", got.ErrorCode)
 		}
 	})

@@ -10,6 +10,7 @@ import (
 	"gregor/broker/internal/records/workspace"
 	"gregor/broker/internal/replication/replica"
 	"gregor/log/logdir"
+	"gregor/wire"
 )
 
 // Handler serves the requests of this package.
@@ -26,6 +27,8 @@ type Handler struct {
 	BeforeDelete func(*replica.Partition)
 	// MayBeReplaced reports whether this broker may have lost partitions without knowing it. It is required.
 	MayBeReplaced func() bool
+	// BeforeLookup, if set, is called on the connection's goroutine when a consumer asks the leader for an offset.
+	BeforeLookup func(*wire.ConnInfo, *replica.Partition)
 }
 
 // New returns a handler for the partitions of catalog. It calls startsMoved, which must not block, when DeleteRecords

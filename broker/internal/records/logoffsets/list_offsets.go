@@ -91,6 +91,7 @@ func (h *Handler) handleListOffsets(ctx context.Context, req api.Request) wire.R
 				topic: t, in: p, version: r.Version, limit: limit, debugger: debugger,
 				workspace: h.Workspace, mayBeReplaced: h.MayBeReplaced,
 			}
+			h.announce(req.Conn, lookup)
 			var one offsetResult
 			at := len(out.Partitions)
 			w, unsynced := lookup.syncWait()
@@ -121,6 +122,16 @@ func (h *Handler) handleListOffsets(ctx context.Context, req api.Request) wire.R
 	pending := &pendingLookups{wake: req.Wake, barrier: barrier, response: resp, lookups: remote}
 	pending.ctx, pending.cancel = context.WithTimeout(ctx, h.remoteTimeout(r))
 	return api.Await(pending)
+}
+
+// announce calls BeforeLookup if the lookup is a consumer's, and this broker leads its partition.
+func (h *Handler) announce(conn *wire.ConnInfo, l offsetLookup) {
+	if h.BeforeLookup == nil || l.limit == log.ToLogEnd {
+		return
+	}
+	if p, err := l.partition(); err == nil {
+		h.BeforeLookup(conn, p)
+	}
 }
 
 // offsetLookup is one partition of a ListOffsets request.
