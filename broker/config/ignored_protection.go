@@ -88,8 +88,8 @@ func (s *Server) lacksClientAuth(listener string, prefixed bool, value string) b
 	}
 	auth := s.Lookup(listener, "", clientAuthKey)
 	if protocol.SASL() && auth.Scope != ScopeListener {
-		// KIP-684: the general key does not apply. Without listeners, it can be meant for no other listener.
-		return prefixed || (value == "REQUIRED" && !s.given("listeners"))
+		// The general key does not apply here (KIP-684), but a file that requires certificates may count on it.
+		return prefixed || value == "REQUIRED"
 	}
 	return !strings.EqualFold(auth.Value, value)
 }

@@ -60,7 +60,7 @@ func TestIntactProtectionIsAccepted(t *testing.T) {
 		"host.name=a\nport=1\n" + mapped + required,
 		protocolMapKey + "=PLAINTEXT:SASL_SSL\n" + required + "listener.name.plaintext." + required,
 		// The right spelling would change nothing.
-		"listeners=SASL_SSL://:1\nssl.client.authentication=required",
+		"listeners=SASL_SSL://:1\nssl.client.authentication=requested",
 		"listeners=SSL://:1\nssl.client.auth=requested\nssl.client.auht=requested",
 		"listeners=SASL_SSL://:1\nlistener.name.controller.ssl.client.auht=required",
 		"listeners=SSL://:1,PLAINTEXT://:2\ninter.broker.listener.name=SSL\nsecurity.inter.broker.protocl=SSL",
@@ -97,7 +97,12 @@ func TestDefaultListenerMustRequireTheCertificate(t *testing.T) {
 	} {
 		wantRejected(t, text+"\nssl.client.auth=required", "without a certificate")
 	}
-	wantRejected(t, mapped+"SASL_SSL\nssl.client.auht=required", "write ssl.client.auth,")
+}
+
+func TestMistypedClientAuthIsRefusedWithSASL(t *testing.T) {
+	for _, text := range []string{protocolMapKey + "=PLAINTEXT:SASL_SSL", "listeners=SASL_SSL://:1"} {
+		wantRejected(t, text+"\nssl.client.auht=required", "write ssl.client.auth,")
+	}
 }
 
 func TestMistypedSecurityVariablesAreRefused(t *testing.T) {
