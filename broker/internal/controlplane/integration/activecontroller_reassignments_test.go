@@ -133,8 +133,8 @@ func TestReplicaOfAbsentBrokerIsDeleted(t *testing.T) {
 	}
 }
 
-// A partition without a leader has the controller read the brokers again whenever it handles the topic. If that repeated
-// the deletion of the removed replica, the controller would never wait, and virtual time would stand still.
+// A partition without a leader has the controller read the brokers again whenever it handles the topic. If that
+// repeated the deletion of the removed replica, the controller would never wait, and virtual time would stop.
 func TestControllerRestsWhileARemovalIsPendingAndAPartitionHasNoLeader(t *testing.T) {
 	brokertest.Run(t, func(t testing.TB) {
 		c := startOnZooKeeper(t, 2, []int32{0})

@@ -103,7 +103,8 @@ func (h *history) compare(r reading, seen map[*entry][]sighting) (gone, lost []*
 	return gone, lost, nil
 }
 
-// checkTombstones requires that compaction has removed no tombstone before the values that it deletes. h.mu must be held.
+// checkTombstones requires that compaction has removed no tombstone before the values that it deletes. h.mu must be
+// held.
 func (h *history) checkTombstones(r reading, seen map[*entry][]sighting) error {
 	for e := range seen {
 		last := h.entries[h.lastOfKey[e.key]]

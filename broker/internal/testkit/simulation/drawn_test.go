@@ -14,7 +14,7 @@ import (
 )
 
 // drawnSeeds returns the seeds that the environment asks for, or else those of CI. A run is not repeated exactly, so
-// CI has seeds that passed many times.
+// CI has seeds that have passed many times.
 func drawnSeeds(t *testing.T) iter.Seq[uint64] {
 	if os.Getenv("TEST_SEED") != "" {
 		return seedtest.Range(t, 3)

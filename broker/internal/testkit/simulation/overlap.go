@@ -204,7 +204,8 @@ func onDisk(inject func(*disk)) func(*drawnRun, *node) func() {
 	}
 }
 
-// failing returns a fault of one, a few or all calls of a kind. Afterwards the machine is restarted, as the manual asks.
+// failing returns a fault of one, a few or all calls of a kind. Afterwards the machine is restarted, as the manual
+// asks.
 func failing(kind faultfs.Kind, short int) func(*drawnRun, *node) func() {
 	return func(r *drawnRun, n *node) func() {
 		d := n.disk

@@ -10,7 +10,7 @@ import (
 	"sync"
 )
 
-// Coverage is what the seeds of a campaign have reached together. The zero value is ready, and any goroutine may use it.
+// Coverage is what the seeds of a campaign have reached together. The zero value is ready for any goroutine.
 type Coverage struct {
 	mu      sync.Mutex
 	reached map[block]bool
