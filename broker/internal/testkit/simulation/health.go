@@ -51,6 +51,11 @@ func (r *drawnRun) explains(p problem.Problem) bool {
 		return r.draw.isTight()
 	case problem.RecordsLost, problem.RecordsSetAside, problem.MissingOffsets:
 		return r.everMayGoBack.Load()
+	case problem.RemoteCopyFailing:
+		// This is also how a leader reports that the store has records which its log has lost.
+		if slices.ContainsFunc(r.live, func(t *drawnTopic) bool { return t.allowed.tiered && t.allowed.hasBeenAtRisk() }) {
+			return true
+		}
 	case problem.UnreadDeleted, problem.UnreadExpiring, problem.GroupRebalancing:
 		return true // consumers pause, and faults interrupt them
 	}
