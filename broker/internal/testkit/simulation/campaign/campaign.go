@@ -1,8 +1,3 @@
-// Package campaign runs the seeds of the simulation, each in a process of its own. The processes use all cores,
-// although each has one thread, and a failed assertion ends only its own seed.
-//
-// A process writes its log as it goes, so the log survives a panic. Lines with [EventMark] are the events of the seed,
-// which a failure prints.
 package campaign
 
 import (
