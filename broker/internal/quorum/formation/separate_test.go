@@ -149,6 +149,7 @@ func TestSwappedDisks(t *testing.T) {
 	}{{2, false}, {3, false}, {2, true}, {3, true}} {
 		t.Run(fmt.Sprintf("%+v", test), func(t *testing.T) {
 			inRunningCluster(t, func(t *testing.T, c *testCluster) {
+				c.expectVoters(c.machines...) // a node that keeps running may otherwise not have applied the write yet
 				swapped := c.machines[:test.disks]
 				var dirs []string
 				for _, m := range swapped {
