@@ -10,6 +10,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kerr"
 
+	"gregor/internal/logapi/diskroom"
 	"gregor/broker/internal/core/jobs"
 	"gregor/broker/internal/replication/election"
 	"gregor/broker/internal/replication/fetchclient"
@@ -20,6 +21,10 @@ import (
 
 // throttlePause is how long a throttled partition stays out of the session before the rate is checked again.
 const throttlePause = 100 * time.Millisecond
+
+// roomPause is how long a partition waits after the disk could not spare room for it. Each attempt of a rebuild
+// fetches and writes as much as fits.
+const roomPause = 30 * time.Second
 
 // partition is a replica while it follows one leader under one epoch. The next epoch gets a new partition, so nothing
 // that was learned or asked under this one carries over.
@@ -202,7 +207,11 @@ func (f *fetcher) fail(p *partition, err error) {
 	p.endWait()
 	p.confirmed = false
 	p.failed.Store(true)
-	f.delay(p, now.Add(p.retry.Next(now, f.conf().FetchBackoff)))
+	due := p.retry.Next(now, f.conf().FetchBackoff)
+	if diskroom.Lacks(err) {
+		due = max(due, roomPause)
+	}
+	f.delay(p, now.Add(due))
 	switch {
 	case errors.Is(err, log.ErrNoSpace), errors.Is(err, log.ErrOffline): // the disk alarm and the log report these
 	case transient(err) && !p.retry.Persistent(now):

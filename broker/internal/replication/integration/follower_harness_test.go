@@ -14,6 +14,7 @@ import (
 	"gregor/broker/config"
 	"gregor/broker/controller"
 	"gregor/broker/internal/core/cluster"
+	"gregor/broker/internal/core/jobs"
 	"gregor/broker/internal/replication/follower"
 	"gregor/broker/internal/replication/isr"
 	"gregor/broker/internal/replication/replica"
@@ -46,6 +47,8 @@ type harness struct {
 	cluster  cluster.Cache
 	fetchers *follower.Manager
 	arbiter  arbiter
+	room     spareRoom
+	jobs     *jobs.Supervisor
 	logged   kafkatest.LogBuffer
 }
 
@@ -76,9 +79,10 @@ func newHarness(t testing.TB, disk *crashfs.FS, settings ...string) *harness {
 	h.must(err)
 	current := func() *config.Server { return conf }
 	logger := slog.New(slog.NewTextHandler(&h.logged, nil))
+	h.jobs = jobs.NewSupervisor(logger)
 	h.dirs, err = logdir.OpenSet(logdir.SetOptions{
 		Dirs: []string{"/disk1", "/disk2"},
-		Options: logdir.Options{FS: h.faults, BrokerID: self, Logger: logger,
+		Options: logdir.Options{FS: accountedFS{h.faults, &h.room}, BrokerID: self, Logger: logger,
 			Replicated: func(logdir.TopicPartition) bool { return true }},
 	})
 	h.must(err)
@@ -101,11 +105,13 @@ func newHarness(t testing.TB, disk *crashfs.FS, settings ...string) *harness {
 		Arbiter:     &h.arbiter,
 		Keeper:      currentMetadata{},
 		Settings:    current,
+		Jobs:        h.jobs,
 		Logger:      logger,
 	})
 	h.replicas.Observe(h.fetchers.Observer())
 	t.Cleanup(func() {
 		h.fetchers.Stop()
+		h.jobs.Stop()
 		h.dirs.Abandon()
 		if t.Failed() {
 			t.Log(h.logged.String())
