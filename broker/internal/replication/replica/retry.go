@@ -38,7 +38,10 @@ func (m *Manager) LogsChanged() {
 // RetryFailures starts a goroutine that does so until stop is called. notifyController must make the controller send
 // this broker all its partitions again, and must not block.
 func (m *Manager) RetryFailures(supervisor *jobs.Supervisor, notifyController func()) (stop func()) {
-	job := supervisor.Job(jobs.Spec{Symptom: "deleted topics are not cleaned up yet", Fix: jobs.FixDisk})
+	job := supervisor.Job(jobs.Spec{
+		Symptom: "deleted topics are not cleaned up yet",
+		Fix:     "deleting needs a little room, so remove some other files from a full disk; otherwise " + jobs.FixDisk,
+	})
 	ctx, cancel := context.WithCancel(context.Background())
 	var running sync.WaitGroup
 	running.Go(func() {
