@@ -232,6 +232,8 @@ type cleaner struct {
 	done          Cleaned
 	progress      cleanProgress
 	room          diskroom.Claim // of the outputs that are being written, or nil
+	unchanged     func() bool    // reports whether the current group is one segment, of which all was kept so far
+	shortage      error          // why nothing more of the current group is written; see takeRoom
 	buf           []byte         // for reading
 	big           []byte         // for entries larger than buf
 
@@ -511,11 +513,6 @@ func (c *cleaner) pace(bytes int) error {
 	}
 	if err := c.ctx.Err(); err != nil {
 		return err
-	}
-	if c.room != nil {
-		if err := c.room.Take(c.ctx, 0); err != nil { // the clean may read for a long time without writing
-			return err
-		}
 	}
 	if c.options.Pace == nil {
 		return nil

@@ -45,8 +45,26 @@ func (c *cleaner) claimRoom(expected int64) (end func()) {
 	c.room = c.Room().Open(diskroom.Replacement, expected)
 	return func() {
 		c.room.Keep()
-		c.room = nil
+		c.room, c.shortage = nil, nil
 	}
+}
+
+// takeRoom asks for room for the next bytes of out. If there is none, but compaction has changed nothing so far, it
+// empties out and lets the clean read on. A large segment that stays as it is must not hold up those after it.
+func (c *cleaner) takeRoom(out *output, bytes int) error {
+	if c.shortage != nil {
+		if c.unchanged() {
+			return nil
+		}
+		return c.shortage
+	}
+	err := c.room.Take(c.ctx, int64(bytes))
+	if !diskroom.Lacks(err) || c.unchanged == nil || !c.unchanged() {
+		return err
+	}
+	c.shortage = err
+	c.room.Free()
+	return out.file.Truncate(0)
 }
 
 // newOutput creates the .log.cleaned file, after it removes any files that a failed clean has left.
@@ -79,10 +97,17 @@ func (c *cleaner) cleanGroup(old segments) error {
 	}
 	outs := outputs{out}
 	before := c.filter.Stats()
+	c.unchanged = func() bool {
+		now := c.filter.Stats()
+		return len(old) == 1 && now.BytesKept-before.BytesKept == now.BytesRead-before.BytesRead &&
+			now.EntriesRebuilt == before.EntriesRebuilt
+	}
 	err = c.cleanInto(&outs, old)
 	after := c.filter.Stats()
-	unchanged := len(old) == 1 && after.BytesKept-before.BytesKept == old[0].size.Load() &&
-		after.EntriesRebuilt == before.EntriesRebuilt
+	unchanged := c.unchanged() && after.BytesKept-before.BytesKept == old[0].size.Load()
+	if !unchanged {
+		err = cmp.Or(err, c.shortage)
+	}
 	for i := 0; i < len(outs) && err == nil && !unchanged; i++ {
 		err = c.finish(outs[i], old)
 	}
@@ -143,6 +168,9 @@ func (c *cleaner) cleanInto(outs *outputs, old segments) error {
 // filterEntry appends to outs what the filter keeps of one entry.
 func (c *cleaner) filterEntry(outs *outputs, b []byte) error {
 	out := outs.last()
+	if err := c.takeRoom(out, 0); err != nil { // the clean may read for a long time without writing
+		return err
+	}
 	from := len(out.buf)
 	var err error
 	if out.buf, err = c.filter.Entry(out.buf, b); err != nil || len(out.buf) == from {
@@ -197,7 +225,8 @@ func (c *cleaner) write(out *output) error {
 	if len(out.buf) == 0 {
 		return nil
 	}
-	if err := c.room.Take(c.ctx, int64(len(out.buf))); err != nil {
+	if err := c.takeRoom(out, len(out.buf)); err != nil || c.shortage != nil {
+		out.buf = out.buf[:0]
 		return err
 	}
 	// A write that extends the file would make XFS set aside as much space again, which the claim does not cover.

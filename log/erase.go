@@ -79,6 +79,31 @@ func (e eraser) Roll(base int64) error {
 	return err
 }
 
+func (e eraser) Shrink(base int64) error {
+	l := e.log
+	l.files.Lock() // nothing else changes the size of a closed segment
+	defer l.files.Unlock()
+	list := *l.list.Load()
+	i := list.find(base)
+	if err := l.writable(); err != nil || i < 0 || i == len(list)-1 || list[i].base != base {
+		return err
+	}
+	path := list[i].path(logExt)
+	info, err := l.fs.Stat(path)
+	if err != nil {
+		return err
+	}
+	file, err := l.fs.Open(path)
+	if err != nil {
+		return err
+	}
+	err = errors.Join(file.Truncate(info.Size()), file.Close())
+	if setter, ok := l.fs.(vfs.ModTimeSetter); ok && err == nil {
+		err = setter.SetModTime(path, info.ModTime()) // records without timestamps are as old as their file
+	}
+	return err
+}
+
 func (e eraser) DropTrimmed(ctx context.Context, start, bound int64) (done bool, err error) {
 	l := e.log
 	if !l.cleaning.running.TryLock() {

@@ -22,24 +22,31 @@ const (
 	Rescue
 )
 
+// Negligible is the size up to which a single write needs no claim. Such writes keep pace with producers, or are needed
+// in order to delete.
+const Negligible = 64 << 10
+
 // Account is the space of one file system.
 type Account interface {
 	// Open returns an empty claim. expected is about what the job will write, and only serves its error message.
 	Open(use Use, expected int64) Claim
 	// Available returns how much a new claim would get at once.
 	Available(use Use) int64
-	// Hold notes bytes that are on the disk for a short time only. When space is short, the account calls remove, which
-	// may be nil. It holds no lock then, and may call it again until the entry has ended.
+	// Hold notes bytes that are on the disk for a short time only. When space is short, the account calls remove. It holds
+	// no lock then, and may call it again until the entry has ended.
+	//
+	// remove is nil for a buffer without a name. Its entry ends with Keep, because the next buffer takes its space
+	// before the account can see that space come back.
 	Hold(bytes int64, remove func()) Entry
-	// RemoveDeleted calls those functions now, and reports whether there were any. The caller holds no lock of a log.
-	RemoveDeleted() bool
+	// RemoveDeleted calls those functions now. The caller holds no lock of a log.
+	RemoveDeleted()
 	// RejectsProducers reports whether producers wait for space.
 	RejectsProducers() bool
 }
 
 // Entry is passing use of a disk. The first call of either method ends it, and later ones do nothing.
 type Entry interface {
-	// Keep says that the bytes stay on the disk.
+	// Keep says that no space is expected back, usually because the bytes stay on the disk.
 	Keep()
 	// Free says that the bytes are about to be removed. It must come before the removal, because the account counts
 	// them as free until it sees their space come back.
@@ -117,7 +124,7 @@ func (Unlimited) Available(Use) int64 { return math.MaxInt64 }
 func (Unlimited) Hold(int64, func()) Entry { return Unlimited{} }
 
 // RemoveDeleted implements Account.
-func (Unlimited) RemoveDeleted() bool { return false }
+func (Unlimited) RemoveDeleted() {}
 
 // RejectsProducers implements Account.
 func (Unlimited) RejectsProducers() bool { return false }

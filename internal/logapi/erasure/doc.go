@@ -16,6 +16,9 @@ type Eraser interface {
 	// be closed, and end at or below bound and the last stable offset. Its error wraps a *diskroom.Shortage if
 	// the disk cannot spare room for the copy.
 	DropTrimmed(ctx context.Context, start, bound int64) (done bool, err error)
+	// Shrink releases the space that the file system has set aside beyond the end of a closed segment. It does nothing
+	// if base is not that of such a segment.
+	Shrink(base int64) error
 	// PrepareCompaction gives compaction work in a log that gets no records: an active segment that has reached
 	// segment.ms, and tombstones that have expired. Expired tombstones cause at most one compaction in lagMs.
 	PrepareCompaction(ctx context.Context, lagMs int64) error

@@ -136,6 +136,9 @@ func (f *Folder) write(ctx context.Context, src *Source, dir string, r Range) (_
 	}
 	defer func() {
 		if err != nil { // what cannot be removed now is replaced by the next attempt
+			if src.Room != nil {
+				src.Room.Free()
+			}
 			_ = f.FS.Remove(filepath.Join(dir, tempName))
 			_ = f.remove(dir, r.From)
 		}

@@ -6,6 +6,7 @@ import (
 	"slices"
 	"time"
 
+	"gregor/broker/internal/core/setting"
 	"gregor/internal/invariants"
 	"gregor/internal/limits/backoff"
 	"gregor/internal/logapi/diskroom"
@@ -31,6 +32,9 @@ func (d *disk) RejectsProducers() bool { return d.stopped.Load() != nil }
 
 // Hold implements diskroom.Account.
 func (d *disk) Hold(bytes int64, remove func()) diskroom.Entry {
+	if remove == nil && setting.DiskCapacity.Of(d.guard.Settings()) > 0 {
+		return diskroom.Unlimited{} // these files have no names, so that limit does not count them
+	}
 	h := &hold{disk: d, bytes: bytes, remove: remove}
 	d.mu.Lock()
 	defer d.mu.Unlock()
@@ -67,7 +71,7 @@ func (h *hold) end(removed bool) {
 }
 
 // RemoveDeleted implements diskroom.Account.
-func (d *disk) RemoveDeleted() bool {
+func (d *disk) RemoveDeleted() {
 	d.mu.Lock()
 	holds := slices.Collect(maps.Keys(d.removable))
 	d.mu.Unlock()
@@ -79,7 +83,6 @@ func (d *disk) RemoveDeleted() bool {
 			h.remove()
 		}
 	}
-	return len(holds) > 0
 }
 
 // claim is a diskroom.Claim. disk.mu guards its fields.
@@ -100,6 +103,7 @@ func (c *claim) grow(ctx context.Context, bytes int64, write bool) error {
 		return nil
 	}
 	c.disk.RemoveDeleted()
+	c.disk.shrinkSegments(false)
 	for deadline := time.Now().Add(settleTime); ; {
 		c.disk.measure()
 		shortage, passes := c.try(bytes, write)

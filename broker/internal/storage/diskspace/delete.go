@@ -30,44 +30,67 @@ func (e *deletion) observe(others int64) {
 	e.others = others
 }
 
-// makeRoom deletes the oldest segments if live data has taken the file system above the delete watermark.
+// makeRoom deletes the oldest segments if live data has taken the file system above the delete watermark. First it has
+// the records removed that are trimmed or expired anyway, which may be enough.
 func (d *disk) makeRoom(ctx context.Context, a *account) {
-	e, usage, m := &d.deletion, a.usage, a.marks
-	if usage.Free >= m.delete {
-		*e = deletion{}
+	if a.usage.Free >= a.marks.delete {
+		d.deletion = deletion{}
 		return
 	}
-	partitions := d.partitions()
-	others := usage.Total - usage.Free - a.working
-	for _, p := range partitions {
-		others -= p.Log.Size()
+	keepMs := d.guard.Settings().Disk.DeleteKeepMs
+	below, free := d.chooseEarly(ctx, a, keepMs, d.shrinkSegments(false))
+	if len(below) > 0 {
+		d.guard.Maintenance.FinishDeletions(ctx, d.partitions())
+		d.RemoveDeleted()
+		overhang := d.shrinkSegments(true)
+		*a = d.measure()
+		if overhang > 0 {
+			overhang = max(overhang, d.shrinkSegments(true)) // it may have grown before the measurement
+		}
+		below, free = d.chooseEarly(ctx, a, keepMs, overhang)
 	}
-	e.observe(others)
-	leaving := max(e.unfreed, a.held+a.settling) // segments that were just deleted are in both
-	free := usage.Free + a.working + a.overhang() + leaving
-	if free >= m.delete {
-		return
-	}
-	if usage.Total-(e.others-leaving) < m.delete {
-		d.cannotDelete("files other than the logs fill it, so no segments are deleted; remove those files")
+	if below == nil {
 		return
 	}
 	if invariants.Enabled {
 		a.assertMayDelete()
 	}
-	keepMs := d.guard.Settings().Disk.DeleteKeepMs
-	below := chooseOldest(d.candidates(ctx, partitions, keepMs), m.deleteUntil-free)
+	e := &d.deletion
 	for _, gone := range d.guard.Maintenance.DeleteEarly(ctx, below, keepMs, deleteKey) {
 		d.deletedSegments.Add(int64(gone.Segments))
 		d.deletedBytes.Add(gone.Bytes)
 		e.unfreed, e.others = e.unfreed+gone.Bytes, e.others+gone.Bytes
 		free += gone.Bytes
 	}
-	if free >= m.delete {
+	if free >= a.marks.delete {
 		e.problem = ""
 	} else if ctx.Err() == nil {
 		d.cannotDelete("no more segments may be deleted; lower gregor.disk.delete.keep.ms or segment.bytes")
 	}
+}
+
+// chooseEarly returns the offsets below which segments have to be deleted, and the space that is free or about to be.
+// The map is nil if deleting is needless or useless. overhang is used space that counts as free.
+func (d *disk) chooseEarly(
+	ctx context.Context, a *account, keepMs, overhang int64,
+) (below map[*replica.Partition]int64, free int64) {
+	e, usage, m := &d.deletion, a.usage, a.marks
+	partitions := d.partitions()
+	others := usage.Total - usage.Free - a.working
+	for _, p := range partitions {
+		others -= p.Log.Size()
+	}
+	e.observe(others)
+	leaving := overhang + max(e.unfreed, a.held+a.settling) // segments that were just deleted are in both
+	free = usage.Free + a.working + a.overhang() + leaving
+	if free >= m.delete {
+		return nil, free
+	}
+	if usage.Total-(e.others-leaving) < m.delete {
+		d.cannotDelete("files other than the logs fill it, so no segments are deleted; remove those files")
+		return nil, free
+	}
+	return chooseOldest(d.candidates(ctx, partitions, keepMs), m.deleteUntil-free), free
 }
 
 func (d *disk) cannotDelete(problem string) {

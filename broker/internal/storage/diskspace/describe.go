@@ -6,6 +6,7 @@ import (
 	"slices"
 	"time"
 
+	"gregor/broker/internal/replication/replica"
 	"gregor/log/vfs"
 )
 
@@ -23,6 +24,7 @@ func (d *disk) describeStop(usage vfs.Usage, m marks) {
 	} else {
 		stop.logs, d.ranked = d.sizeLogs(), time.Now()
 	}
+	stop.logs.passing = d.account.passing()
 	d.stop = stop
 }
 
@@ -50,6 +52,7 @@ func (d *disk) sizeLogs() (logs logSizes) {
 		_, closed := p.Log.SizeBelow(p.Log.EndOffset())
 		t.closed += closed
 		t.bytes += p.Log.Size()
+		logs.all += preallocated(p)
 		topics[t.name] = t
 	}
 	var all []topicSize
@@ -69,14 +72,26 @@ func (d *disk) sizeLogs() (logs logSizes) {
 	return logs
 }
 
+// preallocated returns the most that the active segment of p may take beyond its size.
+func preallocated(p *replica.Partition) int64 {
+	conf := p.Topic.Config()
+	if !conf.Preallocate {
+		return 0
+	}
+	return max(int64(conf.SegmentBytes)-p.Log.SegmentAt(p.Log.EndOffset()).Size(), 0)
+}
+
 // OtherBytes returns how much of the file system of a log directory, which has the given usage, is not used by logs.
 func (g *Guard) OtherBytes(dir string, usage vfs.Usage) int64 {
 	if g == nil || g.byDir[filepath.Clean(dir)] == nil {
 		return 0
 	}
-	var logs logSizes
-	for _, p := range g.byDir[filepath.Clean(dir)].partitions() {
-		logs.all += p.Log.Size()
+	d := g.byDir[filepath.Clean(dir)]
+	d.mu.Lock()
+	logs := logSizes{passing: d.account.passing()}
+	d.mu.Unlock()
+	for _, p := range d.partitions() {
+		logs.all += p.Log.Size() + preallocated(p)
 	}
 	return logs.other(usage)
 }

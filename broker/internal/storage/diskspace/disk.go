@@ -25,6 +25,8 @@ type disk struct {
 	budget  atomic.Int64         // the bytes that may be written before the next measurement
 	stopped atomic.Pointer[Stop] // stop, for readers without the lock
 
+	overhang atomic.Pointer[overhang]
+
 	rejected, deletedSegments, deletedBytes atomic.Int64
 
 	deletion  deletion  // belongs to the guard's goroutine

@@ -248,7 +248,9 @@ func (g *Guard) run(ctx context.Context) {
 // round frees what space it may, and reports whether the disk was above a watermark.
 func (d *disk) round(ctx context.Context) (alert bool) {
 	a := d.measure()
-	if a.tight() && d.RemoveDeleted() {
+	if a.tight() {
+		d.RemoveDeleted()
+		d.shrinkSegments(false)
 		a = d.measure()
 	}
 	if d.RejectsProducers() {

@@ -28,6 +28,7 @@ type Stop struct {
 type logSizes struct {
 	all       int64
 	deletable int64 // without the internal topics
+	passing   int64 // the files of running jobs, and deleted ones
 	largest   []topicSize
 }
 
@@ -64,7 +65,7 @@ func (s *Stop) Use(visible func(topic string) bool) advice.Disk {
 }
 
 // other returns the used bytes outside the logs.
-func (l logSizes) other(usage vfs.Usage) int64 { return max(usage.Total-usage.Free-l.all, 0) }
+func (l logSizes) other(usage vfs.Usage) int64 { return max(usage.Total-usage.Free-l.all-l.passing, 0) }
 
 func everyTopic(string) bool { return true }
 

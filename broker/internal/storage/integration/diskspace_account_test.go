@@ -17,10 +17,12 @@ import (
 	"gregor/broker/internal/testkit/brokertest"
 	"gregor/broker/internal/testkit/kafkatest"
 	"gregor/broker/internal/testkit/virtualtime"
+	"gregor/internal/limits/spill"
 	"gregor/internal/problem"
 	"gregor/internal/testkit/seedtest"
 	"gregor/internal/testkit/waittest"
 	"gregor/log/batch"
+	"gregor/log/logdir"
 )
 
 // onVirtualTime is brokertest.Run for tests that wait for the minutes between the visits of a trim.
@@ -282,6 +284,65 @@ func TestDeletedFilesGoBeforeRecordsAndProducers(t *testing.T) {
 			f.wantStarts("[0]", "new")
 		})
 	}
+}
+
+func TestTrimmedAndExpiredRecordsGoBeforeOthers(t *testing.T) {
+	for name, giveUp := range map[string]func(*fixture){
+		"a trim to the end":       func(f *fixture) { f.trim("unwanted", 40) },
+		"a trim inside a segment": func(f *fixture) { f.trim("unwanted", 35) },
+		"retention":               func(*fixture) { elapse(time.Hour) },
+	} {
+		t.Run(name, func(t *testing.T) {
+			onVirtualTime(t, func(t testing.TB) {
+				f := start(t, deleteKey, "85", "log.retention.check.interval.ms", "86400000")
+				segmented(f.Dial(), "bystander", slices.Repeat([]time.Duration{9}, 30))
+				f.fillForTrim("unwanted", 40, 0)
+				f.SetTopicConfig("unwanted", "retention.ms", millis(150*time.Minute))
+				elapse(time.Minute)
+				giveUp(f)
+				f.Dial().CreateTopic("new", 1)
+				for range 30 {
+					f.put("new", "k", "")
+					elapse(100 * time.Millisecond)
+				}
+				f.wantStarts("[0]", "bystander")
+			})
+		})
+	}
+}
+
+func TestCompactionPassesASegmentThatItWouldNotChange(t *testing.T) {
+	onVirtualTime(t, func(t testing.TB) {
+		f := start(t)
+		f.Dial().CreateTopic("a", 1, "segment.bytes", "305000")
+		for i := range 30 {
+			f.put("a", fmt.Sprint(i), "")
+		}
+		for range 55 {
+			f.put("a", "garbage", "")
+		}
+		f.SetTopicConfig("a", "segment.bytes", "305000", "cleanup.policy", "compact", "max.compaction.lag.ms", "1")
+		elapse(time.Minute)
+		if got := len(f.Dial().CommittedValues("a", 0)); got != 31 {
+			t.Errorf("the topic has %d records, want 31; health reports %s", got, f.problems())
+		}
+	})
+}
+
+func TestReplacedBuffersDoNotPostponeDeletion(t *testing.T) {
+	t.Parallel()
+	f := start(t, deleteKey, "80")
+	f.guard().Stop()
+	segmented(f.Dial(), "a", slices.Repeat([]time.Duration{9}, 16))
+	area := &spill.Area{}
+	area.Follow(brokertest.Part[*logdir.Set](f.Broker), f.guard())
+	for range 20 {
+		buffer, err := area.Allocate(5 * percent)
+		brokertest.Must(t, err)
+		buffer.Free()
+	}
+	f.fill(805)
+	f.wantStarts("[4]", "a")
 }
 
 func TestAMoveWaitsForRoom(t *testing.T) {

@@ -150,10 +150,12 @@ func (x *segmentIndex) extend(b *builder, keep chunks) error {
 	if x.log.SegmentAt(x.id.Base()) != x.id {
 		return errGone
 	}
-	room := x.log.Room().Open(diskroom.Addition, 0)
-	defer room.Keep()
-	if err := room.Take(context.Background(), int64(len(encoded))); err != nil {
-		return err
+	if len(encoded) > diskroom.Negligible {
+		room := x.log.Room().Open(diskroom.Addition, 0)
+		defer room.Keep()
+		if err := room.Take(context.Background(), int64(len(encoded))); err != nil {
+			return err
+		}
 	}
 	x.publish(keep)
 	if err := x.write(encoded, s.at); err != nil {

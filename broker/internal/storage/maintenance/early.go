@@ -42,6 +42,20 @@ func (m *Manager) Expendable(ctx context.Context, p *replica.Partition, keepMs i
 	return Deletable(f.Segments[:len(f.Segments)-1]), nil
 }
 
+// The longest waits of FinishDeletions. The disk keeps filling meanwhile.
+const retentionPatience, trimPatience = 10 * time.Second, time.Minute
+
+// FinishDeletions frees the space of records that have expired or were trimmed, without waiting for the next check or
+// visit. It comes before DeleteEarly, so that no record is given up for that space.
+func (m *Manager) FinishDeletions(ctx context.Context, partitions []*replica.Partition) {
+	if m.retentionBegun.Load() { // an operator may have delayed the first check to look at old records
+		m.checkNow.await(ctx, retentionPatience)
+	}
+	if m.hurryTrims(partitions) {
+		m.trims.visitNow.await(ctx, trimPatience)
+	}
+}
+
 // Deletion is what was deleted from one partition.
 type Deletion struct {
 	Segments int

@@ -35,6 +35,7 @@ type Manager struct {
 	trims          trims
 	topicsChanged  signal
 	retentionDue   signal
+	checkNow       request
 	altered        sync.Map // its keys are the topics that wait for a check of their own
 	alteredDue     signal
 	localDue       signal // segments were copied to the remote store
@@ -63,11 +64,12 @@ func New(
 		ticks:         supervisor.Job(jobs.Spec{Symptom: "logs are not synced by flush.ms", Fix: jobs.FixDisk}),
 		topicsChanged: newSignal(),
 		retentionDue:  newSignal(),
+		checkNow:      make(request),
 		alteredDue:    newSignal(),
 		localDue:      newSignal(),
 		sweepDue:      sweepDue,
 		trims: trims{
-			changed: newSignal(), job: supervisor.Job(trimSpec()), supervisor: supervisor,
+			changed: newSignal(), visitNow: make(request), job: supervisor.Job(trimSpec()), supervisor: supervisor,
 			all: make(map[*replica.Partition]*trimmed),
 		},
 		started: make(chan struct{}),
@@ -176,6 +178,24 @@ func (s signal) notify() {
 	select {
 	case s <- struct{}{}:
 	default:
+	}
+}
+
+// request asks a goroutine for a round of its work. The goroutine closes the channel that it receives when it is done.
+type request chan chan struct{}
+
+// await returns when the round has ended, and at the latest after patience.
+func (r request) await(ctx context.Context, patience time.Duration) {
+	ctx, cancel := context.WithTimeout(ctx, patience)
+	defer cancel()
+	done := make(chan struct{})
+	select {
+	case r <- done:
+	case <-ctx.Done():
+	}
+	select {
+	case <-done:
+	case <-ctx.Done():
 	}
 }
 

@@ -81,7 +81,10 @@ func (m *Manager) runRetention(ctx context.Context) {
 			wait = min(wait, max(nextSweep.Sub(m.now()), sweepRest))
 		}
 		timer.Reset(wait)
+		var awaited chan struct{}
 		select {
+		case awaited = <-m.checkNow:
+			check = time.Now()
 		case <-ctx.Done():
 			return
 		case <-m.alteredDue:
@@ -107,6 +110,9 @@ func (m *Manager) runRetention(ctx context.Context) {
 			}
 			check, scheduled = time.Now().Add(delay), m.schedules.nextAfter(now)
 			rested = time.Now().Add(min(time.Duration(len(m.catalog.Unsorted()))*restPerTopic, maxRest))
+		}
+		if awaited != nil {
+			close(awaited)
 		}
 	}
 }

@@ -10,7 +10,7 @@ import (
 	"gregor/broker/internal/core/jobs"
 	"gregor/broker/internal/core/systemtopic"
 	"gregor/broker/internal/replication/replica"
-	"gregor/internal/limits/backoff"
+	"gregor/internal/files/spare"
 	"gregor/internal/logapi/diskroom"
 	"gregor/internal/logapi/erasure"
 )
@@ -20,7 +20,8 @@ import (
 // the trimmed ones, unless further trims have passed it. So a partition is rolled at most once in visitInterval however
 // often it is trimmed. A segment is copied a second time only if that frees more than it writes, or costs very little.
 //
-// A copy waits until the disk can spare its room. On a disk that rejects producers, one that frees space is made at once.
+// A copy waits until the disk can spare its room. One that frees more than it writes is made at once if the disk rejects
+// producers, and before any record is deleted early.
 
 const (
 	// trimDelay lets the trims of many partitions share a round.
@@ -38,6 +39,7 @@ const (
 // trims has the partitions whose log starts have moved lately.
 type trims struct {
 	changed    signal
+	visitNow   request
 	job        *jobs.Job
 	supervisor *jobs.Supervisor
 
@@ -50,6 +52,8 @@ type trimmed struct {
 	due time.Time // of the next visit
 	// noticed says that the start may have moved since the last visit began.
 	noticed bool
+	// hurried says that records are about to be deleted early for the space that the next visit can free.
+	hurried bool
 	// start is the log start offset at the last visit, or -1.
 	start int64
 	// wasActive is the base offset of the segment that was active when the log start moved into it, or noSegment.
@@ -93,6 +97,23 @@ func (m *Manager) noticeTrim(p *replica.Partition) {
 	}
 }
 
+// hurryTrims makes the visits of those partitions due whose trims pay, and reports whether there are any.
+func (m *Manager) hurryTrims(partitions []*replica.Partition) (found bool) {
+	for _, p := range partitions {
+		if s, trimmed, _ := p.Log.Eraser().Trimmed(); !trimmed || !pays(s) { // a visit reports a log that cannot be read
+			continue
+		}
+		m.StartMoved(p)
+		m.trims.mu.Lock()
+		if t := m.trims.all[p]; t != nil {
+			t.due, t.noticed, t.hurried = time.Now(), true, true
+			found = true
+		}
+		m.trims.mu.Unlock()
+	}
+	return found
+}
+
 // visit is one look at a partition.
 type visit struct {
 	partition *replica.Partition
@@ -118,7 +139,7 @@ func (ts *trims) takeDue() (visits []*visit) {
 		default:
 			v := &visit{partition: p, before: *t, start: p.Log.StartOffset()}
 			visits = append(visits, v)
-			t.due, t.noticed, t.start = now.Add(visitInterval), false, v.start
+			t.due, t.noticed, t.hurried, t.start = now.Add(visitInterval), false, false, v.start
 		}
 	}
 	return visits
@@ -154,20 +175,32 @@ func (t *trimmed) endWait() {
 
 // runTrims visits the trimmed partitions until ctx ends. It sleeps while there are none.
 func (m *Manager) runTrims(ctx context.Context) {
+	var next <-chan time.Time // nil while there are none
 	for {
+		var awaited chan struct{}
 		select {
 		case <-ctx.Done():
 			return
 		case <-m.trims.changed:
-		}
-		for more := true; more && backoff.Sleep(ctx, trimDelay) == nil; {
-			visits := m.trims.takeDue()
-			if len(visits) > 0 {
-				_ = m.trims.job.Do(ctx, func(ctx context.Context) error { return m.visitAll(ctx, visits) })
+			if next == nil {
+				next = time.After(trimDelay)
 			}
-			more = m.trims.finish(visits)
+			continue
+		case <-next:
+		case awaited = <-m.trims.visitNow:
 		}
-		m.trims.job.Forget() // a partition that still fails is not dropped
+		visits := m.trims.takeDue()
+		if len(visits) > 0 {
+			_ = m.trims.job.Do(ctx, func(ctx context.Context) error { return m.visitAll(ctx, visits) })
+		}
+		next = time.After(trimDelay)
+		if !m.trims.finish(visits) {
+			next = nil
+			m.trims.job.Forget() // a partition that still fails is not dropped
+		}
+		if awaited != nil {
+			close(awaited)
+		}
 	}
 }
 
@@ -216,17 +249,19 @@ func (v *visit) examine() (needsCopy bool, err error) {
 	if !found {
 		return false, err
 	}
-	pays := s.TrimmedBytes >= s.KeptBytes
-	urgent := pays && s.KeptBytes > 0 && p.Log.Room().RejectsProducers()
+	urgent := pays(s) && s.KeptBytes > 0 && (v.before.hurried || p.Log.Room().RejectsProducers())
 	if s.Active {
 		v.again = true
-		err := p.Log.Eraser().Roll(s.Base)
+		err := spare.Use(logDirOf(p), func() error { return p.Log.Eraser().Roll(s.Base) })
 		return urgent && err == nil, err
 	}
-	mayRepeat := !s.Rewritten || pays || s.KeptBytes <= smallRemainder
+	mayRepeat := !s.Rewritten || pays(s) || s.KeptBytes <= smallRemainder
 	v.again = urgent || s.Base == v.before.wasActive || (mayRepeat && s.KeptBytes <= maxRemainder)
 	return urgent || (v.again && v.worthCopying(s)), nil
 }
+
+// pays reports whether removing the trimmed records of s frees at least as much as it writes.
+func pays(s erasure.Segment) bool { return s.TrimmedBytes >= s.KeptBytes }
 
 // worthCopying leaves a segment alone that the next trims may pass anyway.
 func (v *visit) worthCopying(s erasure.Segment) bool {

@@ -27,9 +27,6 @@ const (
 	uploadPrefix = ".upload+"
 	// syncBytes keeps each sync short enough to count as progress.
 	syncBytes = 16 << 20
-	// smallObjectBytes is the size up to which an object is stored without asking for room. The backup has to write such
-	// objects before it can delete others.
-	smallObjectBytes = 64 << 10
 )
 
 func uploadName(key string) string {
@@ -55,7 +52,7 @@ func (f *folder) Put(ctx context.Context, key string, body io.Reader, size int64
 // upload stores an object, unless the folder shares a disk with the logs and that disk cannot spare the room.
 func (f *folder) upload(w *watchdog, key string, body io.Reader, size int64) error {
 	var room diskroom.Claim = diskroom.Unlimited{}
-	if accounts := f.accounts.Load(); accounts != nil && size > smallObjectBytes {
+	if accounts := f.accounts.Load(); accounts != nil && size > diskroom.Negligible {
 		room = (*accounts).AccountOf(f.root).Open(diskroom.Addition, size)
 	}
 	defer room.Keep()

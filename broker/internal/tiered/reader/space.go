@@ -121,7 +121,7 @@ func (s *space) createUnnamed() (vfs.File, error) {
 
 func (s *space) discard(file vfs.File, size int64) {
 	if entry, onDisk := s.entries.LoadAndDelete(file); onDisk {
-		entry.(diskroom.Entry).Free()
+		entry.(diskroom.Entry).Keep() // see diskroom.Account.Hold
 		s.onDisk.Add(-size)
 	}
 	_ = file.Close() // nothing in it is needed

@@ -170,9 +170,8 @@ func (a *Archiver) store(ctx context.Context, j *job, r archive.Range) (*archive
 		Partition: p.Index, Partitions: len(t.Partitions()),
 	}
 	defer a.busy()()
-	// Retention deletes the segment once it is archived, so either its space or that of a failed copy comes back.
 	room := diskroom.Of(a.config.Accounts, a.folder.Root).Open(diskroom.Replacement, j.segments[0].Bytes)
-	defer room.Free()
+	defer room.Keep() // retention deletes the segment before any record is deleted early
 	source := archive.Source{Origin: origin, Log: p.Log, Check: check, Progress: j.supervised.Progress, Room: room}
 	s, written, err := a.folder.Store(ctx, source, r)
 	if written {
