@@ -32,6 +32,36 @@ func TestOwnWorkOnATightDisk(t *testing.T) {
 	}
 }
 
+// XFS reports the space that it sets aside beyond the ends of the segments as used. On this disk, that passes both
+// watermarks long before the records do.
+func TestSpaceThatXFSSetsAsideCountsAsFree(t *testing.T) {
+	if harness.Foreign(t, "gregor.disk.delete.percent") {
+		return
+	}
+	disk := volume.Mounted(t, volume.FormatXFS, 400)
+	b := harness.Start(t, harness.Config{Dir: filepath.Join(disk, "data"), Set: []string{
+		"gregor.disk.delete.percent=85", "gregor.disk.delete.keep.ms=0", "gregor.commit.log.bytes=2097152",
+	}})
+	b.Create(t, 1, []string{"segment.bytes=4194304"}, "bystander")
+	b.Create(t, 1, nil, "a", "b", "c")
+	client := b.Client(t, kgo.ProducerBatchCompression(kgo.NoCompression()), kgo.DisableIdempotentWrite(), kgo.RecordRetries(0))
+	fill := func(topic string, mib int) {
+		for range 2 * mib {
+			record := &kgo.Record{Topic: topic, Value: make([]byte, 512<<10)}
+			if err := client.ProduceSync(t.Context(), record).FirstErr(); err != nil {
+				t.Fatal(err)
+			}
+		}
+	}
+	fill("bystander", 16)
+	for _, topic := range []string{"a", "b", "c"} {
+		fill(topic, 68)
+	}
+	if strings.Contains(b.Log(), "segments deleted") {
+		t.Error("records were deleted early")
+	}
+}
+
 // ownWork has kcat write a file while one topic is trimmed and another is compacted, on a disk that is two thirds full.
 // Each of the two copies would take the disk above the watermark.
 func ownWork(t *testing.T, disk string) {

@@ -57,7 +57,7 @@ func reserve(file *os.File, size, free int64) error {
 
 // Free releases the buffer and its disk space.
 func (b *Buffer) Free() {
-	b.room.Keep() // see diskroom.Account.Hold
+	b.room.Keep()            // see diskroom.Account.Hold
 	_ = unix.Munmap(b.Bytes) // fails only if the buffer is not a mapping
 	_ = b.file.Close()       // its contents are not needed
 }

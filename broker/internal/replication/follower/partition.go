@@ -10,12 +10,12 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kerr"
 
-	"gregor/internal/logapi/diskroom"
 	"gregor/broker/internal/core/jobs"
 	"gregor/broker/internal/replication/election"
 	"gregor/broker/internal/replication/fetchclient"
 	"gregor/broker/internal/replication/replica"
 	"gregor/internal/invariants"
+	"gregor/internal/logapi/diskroom"
 	"gregor/log"
 )
 

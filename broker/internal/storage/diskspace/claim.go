@@ -103,7 +103,7 @@ func (c *claim) grow(ctx context.Context, bytes int64, write bool) error {
 		return nil
 	}
 	c.disk.RemoveDeleted()
-	c.disk.shrinkSegments(false)
+	c.disk.shrinkSegments()
 	for deadline := time.Now().Add(settleTime); ; {
 		c.disk.measure()
 		shortage, passes := c.try(bytes, write)

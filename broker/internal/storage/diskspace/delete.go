@@ -32,22 +32,19 @@ func (e *deletion) observe(others int64) {
 
 // makeRoom deletes the oldest segments if live data has taken the file system above the delete watermark. First it has
 // the records removed that are trimmed or expired anyway, which may be enough.
-func (d *disk) makeRoom(ctx context.Context, a *account) {
+func (d *disk) makeRoom(ctx context.Context, a account) {
 	if a.usage.Free >= a.marks.delete {
 		d.deletion = deletion{}
 		return
 	}
 	keepMs := d.guard.Settings().Disk.DeleteKeepMs
-	below, free := d.chooseEarly(ctx, a, keepMs, d.shrinkSegments(false))
+	a, overhang := d.measureWithOverhang(false)
+	below, free := d.chooseEarly(ctx, &a, keepMs, overhang)
 	if len(below) > 0 {
 		d.guard.Maintenance.FinishDeletions(ctx, d.partitions())
 		d.RemoveDeleted()
-		overhang := d.shrinkSegments(true)
-		*a = d.measure()
-		if overhang > 0 {
-			overhang = max(overhang, d.shrinkSegments(true)) // it may have grown before the measurement
-		}
-		below, free = d.chooseEarly(ctx, a, keepMs, overhang)
+		a, overhang = d.measureWithOverhang(true)
+		below, free = d.chooseEarly(ctx, &a, keepMs, overhang)
 	}
 	if below == nil {
 		return

@@ -25,8 +25,6 @@ type disk struct {
 	budget  atomic.Int64         // the bytes that may be written before the next measurement
 	stopped atomic.Pointer[Stop] // stop, for readers without the lock
 
-	overhang atomic.Pointer[overhang]
-
 	rejected, deletedSegments, deletedBytes atomic.Int64
 
 	deletion  deletion  // belongs to the guard's goroutine
@@ -37,6 +35,7 @@ type disk struct {
 	account   account
 	counted   int64 // the budget when the account was last told of writes
 	removable map[*hold]struct{}
+	overhang  overhang
 	measured  time.Time
 	ranked    time.Time
 	stop      *Stop // nil while level is open
@@ -77,6 +76,7 @@ func (d *disk) refreshLocked() {
 func (d *disk) countWrites() {
 	left := d.budget.Load()
 	d.account.usage.Free -= d.counted - left
+	d.overhang.bytes -= d.counted - left
 	d.counted = left
 }
 
@@ -118,7 +118,7 @@ func (d *disk) measureLocked() {
 	d.budget.Add(a.marks.step - d.counted)
 	d.counted = a.marks.step
 	was := a.level
-	a.level = a.marks.levelAt(a.freeForProducers(), current)
+	a.level = d.levelWithOverhang(current)
 	d.describeStop(usage, a.marks)
 	d.stopped.Store(d.stop)
 	if a.level != was {

@@ -15,7 +15,7 @@
 // The watermarks are a precaution. A disk that fills all the same is handled by package log.
 //
 // Locks:
-//   - disk.mu: the account of one file system; below the locks of a log, and held over statfs and reads of the catalog
+//   - disk.mu: the account of one file system; below the locks of a log, and held over statfs, stat and catalog reads
 //
 // Goroutines, ended by [Guard.Stop]:
 //   - one that measures by the clock, removes deleted files and deletes segments

@@ -250,7 +250,6 @@ func (d *disk) round(ctx context.Context) (alert bool) {
 	a := d.measure()
 	if a.tight() {
 		d.RemoveDeleted()
-		d.shrinkSegments(false)
 		a = d.measure()
 	}
 	if d.RejectsProducers() {
@@ -269,7 +268,7 @@ func (d *disk) round(ctx context.Context) (alert bool) {
 			return true // no record is given up for space that copies will free
 		}
 	}
-	d.makeRoom(ctx, &a)
+	d.makeRoom(ctx, a)
 	return alert || d.stopped.Load() != nil || a.usage.Free < a.marks.delete
 }
 

@@ -2,6 +2,7 @@ package diskspace
 
 import (
 	"fmt"
+	"iter"
 	"path/filepath"
 	"time"
 
@@ -11,58 +12,102 @@ import (
 )
 
 // XFS sets space aside beyond the end of a growing file, up to twice its size, and reports that space as used. It takes
-// it back when the file has been idle for five minutes, or when the disk is full. No record is deleted for it.
+// it back when the file has been idle for five minutes, or when a write needs it. So this overhang neither stops a
+// producer nor has a record deleted.
 
 const (
-	// overhangLifetime is how long after its last write a file may have such space.
+	// overhangLifetime is how long after its last write a file may have an overhang.
 	overhangLifetime = 10 * time.Minute
 	// minOverhang ignores that files take whole blocks.
 	minOverhang = 64 << 10
 )
 
-// shrinkSegments takes that space back from closed segments, and returns what the active ones still have. It looks at
-// every partition, so it repeats a result for calmInterval unless fresh is set. The caller holds no lock of a log.
-func (d *disk) shrinkSegments(fresh bool) int64 {
-	last := d.overhang.Load()
-	if !fresh && last != nil && time.Since(last.at) < calmInterval {
-		return last.bytes
-	}
-	sum := int64(0)
-	if setting.DiskCapacity.Of(d.guard.Settings()) == 0 { // that limit goes by the sizes of files
-		for _, p := range d.partitions() {
-			sum += d.shrink(p)
-		}
-	}
-	d.overhang.Store(&overhang{sum, time.Now()})
-	return sum
-}
-
-// overhang is the result of shrinkSegments.
+// overhang is the last count for a disk. disk.mu guards it.
 type overhang struct {
-	bytes int64
-	at    time.Time
+	bytes   int64 // less what has been written since, which may have used it up
+	counted time.Time
+	shrunk  time.Time // see shrinkSegments
 }
 
-// shrink goes through the recent segments of p. It ignores errors, because retention and writes report a log that
-// cannot be used.
-func (d *disk) shrink(p *replica.Partition) (left int64) {
-	if p.Topic.Config().Preallocate {
-		return 0 // the user has asked for that space, and a roll releases it
+// overhangs yields the base offsets of the segments of p that have an overhang, and its size.
+func (d *disk) overhangs(p *replica.Partition) iter.Seq2[int64, int64] {
+	return func(yield func(base, bytes int64) bool) {
+		if p.Topic.Config().Preallocate || setting.DiskCapacity.Of(d.guard.Settings()) > 0 {
+			return // the user has asked for that space, or it is not measured
+		}
+		for base := p.Log.SegmentAt(p.Log.EndOffset()).Base(); ; {
+			info, err := d.guard.FS.Stat(filepath.Join(p.Log.Dir(), fmt.Sprintf("%020d.log", base)))
+			if err != nil || time.Since(info.ModTime()) > overhangLifetime {
+				return // retention and writes report a log that cannot be used
+			}
+			if beyond := osfile.Allocated(info) - info.Size(); beyond >= minOverhang && !yield(base, beyond) {
+				return
+			}
+			older := p.Log.SegmentAt(base - 1).Base()
+			if older >= base {
+				return
+			}
+			base = older
+		}
 	}
-	active := p.Log.SegmentAt(p.Log.EndOffset()).Base()
-	for base := active; ; {
-		info, err := d.guard.FS.Stat(filepath.Join(p.Log.Dir(), fmt.Sprintf("%020d.log", base)))
-		if err != nil || time.Since(info.ModTime()) > overhangLifetime {
-			return left
+}
+
+// countOverhang looks at every partition. disk.mu must be held.
+func (d *disk) countOverhang() {
+	d.overhang.bytes, d.overhang.counted = 0, time.Now()
+	for _, p := range d.partitions() {
+		for _, bytes := range d.overhangs(p) {
+			d.overhang.bytes += bytes
 		}
-		beyond := osfile.Allocated(info) - info.Size()
-		if beyond >= minOverhang && (base == active || p.Log.Eraser().Shrink(base) != nil) {
-			left += beyond
+	}
+}
+
+// levelWithOverhang returns the level that follows the current one. It counts the overhang only if that can change the
+// result, and always before producers are stopped. disk.mu must be held.
+func (d *disk) levelWithOverhang(current level) level {
+	a, o := &d.account, &d.overhang
+	if a.marks.levelAt(a.freeForProducers(), current) == open {
+		return open
+	}
+	next := func() level { return a.marks.levelAt(a.freeForProducers()+max(o.bytes, 0), current) }
+	stale := o.bytes > 0 && time.Since(o.counted) > alertInterval
+	if stale || next() > a.level {
+		d.countOverhang()
+	}
+	return next()
+}
+
+// measureWithOverhang is measure for the decision to delete records. Unless fresh is set, the overhang may be as old as
+// calmInterval.
+func (d *disk) measureWithOverhang(fresh bool) (_ account, overhang int64) {
+	d.mu.Lock()
+	defer d.mu.Unlock()
+	if fresh || time.Since(d.overhang.counted) > calmInterval {
+		d.countOverhang()
+	}
+	d.measureLocked()
+	overhang = max(d.overhang.bytes, 0)
+	if fresh && overhang > 0 {
+		d.countOverhang() // it may have grown before the measurement
+	}
+	return d.account, max(overhang, d.overhang.bytes)
+}
+
+// shrinkSegments takes the overhang back from closed segments, so that jobs can use it. It does so at most once in
+// calmInterval. The caller holds no lock of a log.
+func (d *disk) shrinkSegments() {
+	d.mu.Lock()
+	due := time.Since(d.overhang.shrunk) >= calmInterval
+	if due {
+		d.overhang.shrunk = time.Now()
+	}
+	d.mu.Unlock()
+	if !due {
+		return
+	}
+	for _, p := range d.partitions() {
+		for base := range d.overhangs(p) {
+			_ = p.Log.Eraser().Shrink(base) // XFS takes the space back by itself, only later
 		}
-		older := p.Log.SegmentAt(base - 1).Base()
-		if older >= base {
-			return left
-		}
-		base = older
 	}
 }
