@@ -22,7 +22,9 @@ func (d *disk) failCalls(kind faultfs.Kind, skip, count int64, short int, evict 
 		if n := seen.Add(1); n <= skip || n > skip+count {
 			return false
 		}
-		if kind == faultfs.Sync {
+		// The commit log syncs through several handles, and Linux would report lost pages to each. Here only this call
+		// can fail, so that file keeps its pages.
+		if kind == faultfs.Sync && !strings.HasSuffix(op.Name, commitLogName) {
 			_ = d.stored.LoseWrites(op.Name, evict) // the file may have another name by now
 		}
 		d.refused.Store(true)
