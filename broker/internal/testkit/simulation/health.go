@@ -77,7 +77,7 @@ func (r *drawnRun) checkWarning(line string) {
 	case mentions("a share group reads a compacted topic") && r.draw.has(compaction):
 	case mentions("partition is not moved") && mentions("no such partition"):
 		// The operator has asked to move a replica between disks that has left its node, or leaves it meanwhile.
-	case mentions("dangerous setting", "records were deleted before a group had finished them"):
+	case mentions("dangerous setting", "check this setting", "records were deleted before a group had finished them"):
 		// The draw has chosen the setting, and the audit judges the deletion.
 	default:
 		r.failf("%w: %s", ErrUnexplainedWarning, strings.TrimSpace(line))
