@@ -79,7 +79,7 @@ func shiftCRC(crc uint32, n int) uint32 {
 	return crc
 }
 
-// multiplyCRC multiplies two polynomials modulo that of CRC-32C. As in hash/crc32, the highest bit is the constant term.
+// multiplyCRC multiplies two polynomials modulo that of CRC-32C. As in hash/crc32, the top bit is the constant term.
 func multiplyCRC(a, b uint32) (product uint32) {
 	for ; a != 0; a <<= 1 {
 		product ^= b * (a >> 31)

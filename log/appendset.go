@@ -11,8 +11,8 @@ import (
 // without a producer id. build receives the offset of the first record and returns the concatenated entries, numbered
 // from there. A compressed wrapper has the offset of its last record, and in magic 0 its inner offsets are absolute
 // (KIP-31). build runs with the log locked, because offsets inside compressed data cannot be changed later. Its result
-// is validated, stamped with the leader epoch in magic 2, and not retained. Entries with LogAppendTime get their time as
-// in Append.
+// is validated, stamped with the leader epoch in magic 2, and not retained. Entries with LogAppendTime get their time
+// as in Append.
 //
 // On return the set is written but not yet durable. The errors are those of build and of Append, and batch.ErrInvalid
 // for a malformed set.

@@ -32,8 +32,8 @@ type Account interface {
 	Open(use Use, expected int64) Claim
 	// Available returns how much a new claim would get at once.
 	Available(use Use) int64
-	// Hold notes bytes that are on the disk for a short time only. When space is short, the account calls remove. It holds
-	// no lock then, and may call it again until the entry has ended.
+	// Hold notes bytes that are on the disk for a short time only. When space is short, the account calls remove. It
+	// holds no lock then, and may call it again until the entry has ended.
 	//
 	// remove is nil for a buffer without a name. Its entry ends with Keep, because the next buffer takes its space
 	// before the account can see that space come back.

@@ -20,8 +20,8 @@ import (
 // the trimmed ones, unless further trims have passed it. So a partition is rolled at most once in visitInterval however
 // often it is trimmed. A segment is copied a second time only if that frees more than it writes, or costs very little.
 //
-// A copy waits until the disk can spare its room. One that frees more than it writes is made at once if the disk rejects
-// producers, and before any record is deleted early.
+// A copy waits until the disk can spare its room. One that frees more than it writes is made at once if the disk
+// rejects producers, and before any record is deleted early.
 
 const (
 	// trimDelay lets the trims of many partitions share a round.
