@@ -41,7 +41,7 @@ func (d *disk) makeRoom(ctx context.Context, a account) {
 	a, overhang := d.measureWithOverhang(false)
 	below, free := d.chooseEarly(ctx, &a, keepMs, overhang)
 	if len(below) > 0 {
-		d.guard.Maintenance.FinishDeletions(ctx, d.partitions())
+		d.guard.Maintenance.FinishDeletions(ctx, d.partitions(), a.marks.deleteUntil-free, d.aboutToStop)
 		d.RemoveDeleted()
 		a, overhang = d.measureWithOverhang(true)
 		below, free = d.chooseEarly(ctx, &a, keepMs, overhang)
@@ -64,6 +64,12 @@ func (d *disk) makeRoom(ctx context.Context, a account) {
 	} else if ctx.Err() == nil {
 		d.cannotDelete("no more segments may be deleted; lower gregor.disk.delete.keep.ms or segment.bytes")
 	}
+}
+
+// aboutToStop reports whether live data is so close to the stop watermark that deletion can wait no longer.
+func (d *disk) aboutToStop() bool {
+	a, overhang := d.measureWithOverhang(false)
+	return a.freeForProducers()+overhang < max(a.marks.resume, a.marks.margin())
 }
 
 // chooseEarly returns the offsets below which segments have to be deleted, and the space that is free or about to be.

@@ -311,6 +311,24 @@ func TestTrimmedAndExpiredRecordsGoBeforeOthers(t *testing.T) {
 	}
 }
 
+func TestTinyTrimsDoNotHoldUpAnEarlyDeletion(t *testing.T) {
+	onVirtualTime(t, func(t testing.TB) {
+		f := &fixture{disk: newDiskOf(1000 * percent), dir: t.TempDir()}
+		f.start(t, deleteKey, "85")
+		c := f.Dial()
+		segmented(c, "ring", slices.Repeat([]time.Duration{9}, 60))
+		c.CreateTopic("tiny", 1)
+		for range 3 {
+			c.Produce("tiny", 0, kafkatest.Batch(t, batch.None, kafkatest.NewRecord("", "v", kafkatest.NowMillis())))
+		}
+		f.trim("tiny", 2)
+		f.guard().Stop()
+		f.fill(855)
+		f.wantStarts("[35]", "ring")
+		f.wantLog(0, "trimmed records removed")
+	})
+}
+
 func TestCompactionPassesASegmentThatItWouldNotChange(t *testing.T) {
 	onVirtualTime(t, func(t testing.TB) {
 		f := start(t)

@@ -46,13 +46,16 @@ func (m *Manager) Expendable(ctx context.Context, p *replica.Partition, keepMs i
 const retentionPatience, trimPatience = 10 * time.Second, time.Minute
 
 // FinishDeletions frees the space of records that have expired or were trimmed, without waiting for the next check or
-// visit. It comes before DeleteEarly, so that no record is given up for that space.
-func (m *Manager) FinishDeletions(ctx context.Context, partitions []*replica.Partition) {
+// visit. It comes before DeleteEarly, so that no record is given up for that space. needed is the space that
+// DeleteEarly would free. It asks urgent every second, and waits no longer once that reports true.
+func (m *Manager) FinishDeletions(
+	ctx context.Context, partitions []*replica.Partition, needed int64, urgent func() bool,
+) {
 	if m.retentionBegun.Load() { // an operator may have delayed the first check to look at old records
-		m.checkNow.await(ctx, retentionPatience)
+		m.checkNow.await(ctx, retentionPatience, urgent)
 	}
-	if m.hurryTrims(partitions) {
-		m.trims.visitNow.await(ctx, trimPatience)
+	if m.hurryTrims(partitions, needed) {
+		m.trims.visitNow.await(ctx, trimPatience, urgent)
 	}
 }
 

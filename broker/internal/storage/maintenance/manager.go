@@ -184,18 +184,26 @@ func (s signal) notify() {
 // request asks a goroutine for a round of its work. The goroutine closes the channel that it receives when it is done.
 type request chan chan struct{}
 
-// await returns when the round has ended, and at the latest after patience.
-func (r request) await(ctx context.Context, patience time.Duration) {
+// await returns when the round has ended, and at the latest after patience. It asks urgent every second whether to
+// return earlier.
+func (r request) await(ctx context.Context, patience time.Duration, urgent func() bool) {
 	ctx, cancel := context.WithTimeout(ctx, patience)
 	defer cancel()
-	done := make(chan struct{})
-	select {
-	case r <- done:
-	case <-ctx.Done():
-	}
-	select {
-	case <-done:
-	case <-ctx.Done():
+	tick := time.NewTicker(time.Second)
+	defer tick.Stop()
+	for done := make(chan struct{}); ; {
+		select {
+		case r <- done:
+			r = nil // it is asked only once
+		case <-done:
+			return
+		case <-ctx.Done():
+			return
+		case <-tick.C:
+			if urgent() {
+				return
+			}
+		}
 	}
 }
 

@@ -4,6 +4,8 @@ import (
 	"cmp"
 	"context"
 	"fmt"
+	"maps"
+	"slices"
 	"sync"
 	"time"
 
@@ -33,7 +35,9 @@ const (
 	maxRemainder = 16 << 20
 	// smallRemainder is how much may be copied again and again.
 	smallRemainder = 256 << 10
-	noSegment      = -1
+	// maxHurried is how many visits may come before an early deletion.
+	maxHurried = 100
+	noSegment  = -1
 )
 
 // trims has the partitions whose log starts have moved lately.
@@ -97,12 +101,18 @@ func (m *Manager) noticeTrim(p *replica.Partition) {
 	}
 }
 
-// hurryTrims makes the visits of those partitions due whose trims pay, and reports whether there are any.
-func (m *Manager) hurryTrims(partitions []*replica.Partition) (found bool) {
+// hurryTrims makes the visits due that free the needed bytes soonest, and reports whether there are any. Each visit
+// takes several syncs, so it leaves out the trims that free next to nothing.
+func (m *Manager) hurryTrims(partitions []*replica.Partition, needed int64) (found bool) {
+	frees := map[*replica.Partition]int64{}
 	for _, p := range partitions {
-		if s, trimmed, _ := p.Log.Eraser().Trimmed(); !trimmed || !pays(s) { // a visit reports a log that cannot be read
-			continue
+		s, trimmed, _ := p.Log.Eraser().Trimmed() // a visit reports a log that cannot be read
+		if trimmed && pays(s) && s.TrimmedBytes >= needed/maxHurried {
+			frees[p] = s.TrimmedBytes
 		}
+	}
+	largestFirst := func(a, b *replica.Partition) int { return cmp.Compare(frees[b], frees[a]) }
+	for _, p := range slices.SortedFunc(maps.Keys(frees), largestFirst) {
 		m.StartMoved(p)
 		m.trims.mu.Lock()
 		if t := m.trims.all[p]; t != nil {
@@ -110,6 +120,9 @@ func (m *Manager) hurryTrims(partitions []*replica.Partition) (found bool) {
 			found = true
 		}
 		m.trims.mu.Unlock()
+		if needed -= frees[p]; needed <= 0 {
+			break
+		}
 	}
 	return found
 }
@@ -123,6 +136,14 @@ type visit struct {
 	again bool
 	// shortage is the error of a copy that does not fit.
 	shortage error
+}
+
+// pause is pauseAfter, unless an early deletion waits for the visit.
+func (v *visit) pause(ctx context.Context, took time.Duration) bool {
+	if v.before.hurried {
+		return ctx.Err() == nil
+	}
+	return pauseAfter(ctx, v.partition, took)
 }
 
 // takeDue begins the visits that are due.
@@ -222,7 +243,7 @@ func (m *Manager) visitAll(ctx context.Context, visits []*visit) error {
 			due = append(due, expiry{partition: p, due: true})
 		}
 		m.trims.job.Progress()
-		if v.again && !pause(ctx, time.Since(began)) {
+		if v.again && !v.pause(ctx, time.Since(began)) {
 			return nil
 		}
 	}
@@ -302,7 +323,7 @@ func (m *Manager) dropTrimmed(ctx context.Context, visits []*visit, failures map
 				"log_start_offset", v.start)
 		}
 		m.trims.job.Progress()
-		if !pause(ctx, time.Since(began)) {
+		if !v.pause(ctx, time.Since(began)) {
 			return
 		}
 	}
