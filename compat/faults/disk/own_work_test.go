@@ -62,6 +62,29 @@ func TestSpaceThatXFSSetsAsideCountsAsFree(t *testing.T) {
 	}
 }
 
+// A segment keeps its preallocated space when the setting is turned off, and no file system takes that back.
+func TestPreallocatedSpaceCountsAsUsed(t *testing.T) {
+	if harness.Foreign(t, "the stop watermark") {
+		return
+	}
+	for name, format := range map[string]volume.Format{"ext4": volume.FormatExt4, "xfs": volume.FormatXFS} {
+		t.Run(name, func(t *testing.T) {
+			disk := volume.Mounted(t, format, 300)
+			b := fullBroker{disk: disk, Broker: harness.Start(t, harness.Config{Dir: filepath.Join(disk, "data")})}
+			b.Create(t, 1, []string{"preallocate=true", "segment.bytes=104857600"}, "logs")
+			b.Create(t, 1, nil, "orders")
+			b.mustRun(t, "config set --topic logs preallocate=false --yes")
+			volume.Fill(t, disk, 4<<10)
+			poll.Until(t, time.Minute, func() error {
+				if _, health := b.run(t, "health"); !strings.Contains(health, "rejects produce requests") {
+					return fmt.Errorf("health says: %s", health)
+				}
+				return nil
+			})
+		})
+	}
+}
+
 // ownWork has kcat write a file while one topic is trimmed and another is compacted, on a disk that is two thirds full.
 // Each of the two copies would take the disk above the watermark.
 func ownWork(t *testing.T, disk string) {

@@ -8,7 +8,7 @@ import (
 
 	"gregor/broker/internal/core/setting"
 	"gregor/broker/internal/replication/replica"
-	"gregor/internal/files/osfile"
+	"gregor/log"
 )
 
 // XFS sets space aside beyond the end of a growing file, up to twice its size, and reports that space as used. It takes
@@ -29,21 +29,26 @@ type overhang struct {
 	shrunk  time.Time // see shrinkSegments
 }
 
-// overhangs yields the base offsets of the segments of p that have an overhang, and its size.
-func (d *disk) overhangs(p *replica.Partition) iter.Seq2[int64, int64] {
+// overhanging returns the replicas that can have an overhang.
+func (d *disk) overhanging() []*replica.Partition {
+	if setting.DiskCapacity.Of(d.guard.Settings()) > 0 || !isXFS(d.dirs[0]) { // a capacity goes by the sizes of files
+		return nil
+	}
+	return d.partitions()
+}
+
+// overhangs yields the base offsets of the segments of l that have an overhang, and its size.
+func overhangs(l *log.Log) iter.Seq2[int64, int64] {
 	return func(yield func(base, bytes int64) bool) {
-		if p.Topic.Config().Preallocate || setting.DiskCapacity.Of(d.guard.Settings()) > 0 {
-			return // the user has asked for that space, or it is not measured
-		}
-		for base := p.Log.SegmentAt(p.Log.EndOffset()).Base(); ; {
-			info, err := d.guard.FS.Stat(filepath.Join(p.Log.Dir(), fmt.Sprintf("%020d.log", base)))
-			if err != nil || time.Since(info.ModTime()) > overhangLifetime {
+		for base := l.SegmentAt(l.EndOffset()).Base(); ; {
+			bytes, written, err := fileOverhang(filepath.Join(l.Dir(), fmt.Sprintf("%020d.log", base)))
+			if err != nil || time.Since(written) > overhangLifetime {
 				return // retention and writes report a log that cannot be used
 			}
-			if beyond := osfile.Allocated(info) - info.Size(); beyond >= minOverhang && !yield(base, beyond) {
+			if bytes >= minOverhang && !yield(base, bytes) {
 				return
 			}
-			older := p.Log.SegmentAt(base - 1).Base()
+			older := l.SegmentAt(base - 1).Base()
 			if older >= base {
 				return
 			}
@@ -55,8 +60,8 @@ func (d *disk) overhangs(p *replica.Partition) iter.Seq2[int64, int64] {
 // countOverhang looks at every partition. disk.mu must be held.
 func (d *disk) countOverhang() {
 	d.overhang.bytes, d.overhang.counted = 0, time.Now()
-	for _, p := range d.partitions() {
-		for _, bytes := range d.overhangs(p) {
+	for _, p := range d.overhanging() {
+		for _, bytes := range overhangs(p.Log) {
 			d.overhang.bytes += bytes
 		}
 	}
@@ -105,8 +110,8 @@ func (d *disk) shrinkSegments() {
 	if !due {
 		return
 	}
-	for _, p := range d.partitions() {
-		for base := range d.overhangs(p) {
+	for _, p := range d.overhanging() {
+		for base := range overhangs(p.Log) {
 			_ = p.Log.Eraser().Shrink(base) // XFS takes the space back by itself, only later
 		}
 	}
