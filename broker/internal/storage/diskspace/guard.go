@@ -230,7 +230,7 @@ func (g *Guard) run(ctx context.Context) {
 		select {
 		case <-ctx.Done():
 			return
-		case <-time.After(min(restFactor*time.Since(began), calmInterval)):
+		case <-time.After(min(restFactor*time.Since(began), interval)):
 		}
 		var tick <-chan time.Time
 		if !off(g.Settings().Disk) {
@@ -274,7 +274,7 @@ func (d *disk) round(ctx context.Context) (alert bool) {
 
 func (g *Guard) offloads() bool { return setting.Tiering.Of(g.Settings()) }
 
-// After each round, the goroutine sleeps for restFactor times the round's duration.
+// After each round, the goroutine sleeps for restFactor times the round's duration, but not beyond its interval.
 const restFactor = 4
 
 // Stats describes one file system.

@@ -112,7 +112,8 @@ func (m *Manager) hurryTrims(partitions []*replica.Partition, needed int64) (fou
 		}
 	}
 	largestFirst := func(a, b *replica.Partition) int { return cmp.Compare(frees[b], frees[a]) }
-	for _, p := range slices.SortedFunc(maps.Keys(frees), largestFirst) {
+	sorted := slices.SortedFunc(maps.Keys(frees), largestFirst)
+	for _, p := range sorted[:min(len(sorted), maxHurried)] { // more than are needed, because a copy may not fit
 		m.StartMoved(p)
 		m.trims.mu.Lock()
 		if t := m.trims.all[p]; t != nil {
@@ -120,9 +121,6 @@ func (m *Manager) hurryTrims(partitions []*replica.Partition, needed int64) (fou
 			found = true
 		}
 		m.trims.mu.Unlock()
-		if needed -= frees[p]; needed <= 0 {
-			break
-		}
 	}
 	return found
 }
