@@ -127,7 +127,8 @@ func (o *Options) clientOptions() ([]kgo.Opt, error) {
 		kgo.WithHooks(&o.dials, &o.unanswered),
 		kgo.DisableClientMetrics(),
 		// The library's default is snappy, which many consumers cannot decode. A command's own option overrides this.
-		kgo.ProducerBatchCompression(kgo.NoCompression()),
+		// The list is empty, because each new client writes to it, and several are made from these options at once.
+		kgo.ProducerBatchCompression(),
 	}
 	if target.Config.TLS != nil {
 		opts = append(opts, kgo.Dialer(target.Config.DialTLS(dialTimeout)))
