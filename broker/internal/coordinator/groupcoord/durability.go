@@ -107,6 +107,7 @@ func (m *machine) rollBack(at group.Instant, err *kerr.Error) (e group.Effects) 
 		e.Add(classic.Reinstate(at))
 	} else {
 		e.Add(m.rebuild(at))
+		e.Add(m.findDeletedTopics(removalPause))
 	}
 	return e
 }

@@ -145,6 +145,7 @@ func (g *loadedGroup) loaded(at group.Instant) (e group.Effects) {
 		return e
 	}
 	e.Add(g.rebuild(at))
+	e.Add(g.findDeletedTopics(0))
 	return e
 }
 

@@ -23,6 +23,7 @@ type machine struct {
 	changes       []*change   // writes of such records that are in flight, oldest first
 	topicsVersion uint64      // of the topics at the modern group's last event
 	shareTopics   []string    // that a share group has in shard.topics
+	findingTopics bool        // findDeletedTopics has started a search that has yet to read the topics
 	checkedTopics uint64      // the version of the topics when the offsets' topic ids were last checked, plus one
 
 	epochTime    int64            // when the modern group's epoch was last written, in Unix milliseconds

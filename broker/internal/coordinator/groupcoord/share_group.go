@@ -3,6 +3,7 @@ package groupcoord
 import (
 	"context"
 	"slices"
+	"time"
 
 	"github.com/twmb/franz-go/pkg/kerr"
 
@@ -12,6 +13,7 @@ import (
 	"gregor/broker/internal/coordinator/groupcoord/grouphistory"
 	"gregor/broker/internal/coordinator/groupcoord/sharegroup"
 	"gregor/broker/internal/core/kafkaerr"
+	"gregor/internal/limits/backoff"
 )
 
 // shareGroup is a share group (KIP-932) as a modernGroup.
@@ -88,16 +90,45 @@ func (g *shareGroup) RemoveTopic(at group.Instant, id [16]byte) group.Effects {
 	return g.effects(g.Group.RemoveTopic(at, id), nil)
 }
 
-// Loaded implements modernGroup. It also looks for topics that were deleted while the group was not loaded.
+// Loaded implements modernGroup.
 func (g *shareGroup) Loaded(at group.Instant) group.Effects {
-	e, c := g.effects(g.Group.Loaded(at), nil), g.shard.c
-	known := func(t sharegroup.Topic) bool { return c.config.Catalog.ByID(t.ID) != nil }
-	if unknown := slices.DeleteFunc(g.Topics(), known); len(unknown) > 0 {
-		e.Replies = append(e.Replies, c.afterCommit(func(ctx context.Context, _ *kerr.Error) {
-			g.shard.removeDeletedTopics(ctx, g.id, unknown)
-		}))
+	return g.effects(g.Group.Loaded(at), nil)
+}
+
+// removalPause is how long a share group waits after a failed write before it looks for deleted topics again.
+const removalPause = time.Second
+
+// findDeletedTopics looks, after a pause, for the topics of a share group that were deleted while it was not loaded, or
+// whose removal could not be written. A removal that fails leads here again.
+func (m *machine) findDeletedTopics(pause time.Duration) group.Effects {
+	if m.findingTopics || len(m.unknownShareTopics()) == 0 {
+		return group.Effects{}
 	}
-	return e
+	m.findingTopics = true
+	p, id := m.shard, m.ID()
+	find := func(ctx context.Context, _ *kerr.Error) {
+		if backoff.Sleep(ctx, pause) != nil {
+			return
+		}
+		var unknown []sharegroup.Topic
+		p.Event(id, func(m *machine, _ group.Instant) group.Effects {
+			m.findingTopics = false
+			unknown = m.unknownShareTopics()
+			return group.Effects{}
+		})
+		p.removeDeletedTopics(ctx, id, unknown)
+	}
+	return group.Effects{Replies: []group.Reply{p.c.afterCommit(find)}}
+}
+
+// unknownShareTopics returns the topics of the machine's share group that the catalog does not have.
+func (m *machine) unknownShareTopics() []sharegroup.Topic {
+	g := m.share()
+	if g == nil {
+		return nil
+	}
+	known := func(t sharegroup.Topic) bool { return m.shard.c.config.Catalog.ByID(t.ID) != nil }
+	return slices.DeleteFunc(g.Topics(), known)
 }
 
 // removeDeletedTopics removes from a share group those of the topics that the metadata does not have either.

@@ -4,7 +4,10 @@ import (
 	"fmt"
 	"reflect"
 	"strings"
+	"sync/atomic"
+	"syscall"
 	"testing"
+	"time"
 
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
@@ -17,6 +20,7 @@ import (
 	"gregor/broker/internal/testkit/brokertest"
 	"gregor/broker/internal/testkit/kafkatest"
 	"gregor/internal/testkit/waittest"
+	"gregor/log/vfs/faultfs"
 )
 
 func TestShareGroupSurvivesCompactionAndRestart(t *testing.T) {
@@ -241,6 +245,29 @@ func TestShareGroupOnFullDisk(t *testing.T) {
 		makeRoom()
 		c.want(c.offsets(), "t-0 -1/-1, t-1 -1/-1")
 		c.want(c.deleteGroup(), "ok")
+	})
+}
+
+// A failed write reloads the group, which then finds the deleted topic again.
+func TestShareGroupRestsBetweenFailedRemovalsOfATopic(t *testing.T) {
+	brokertest.Run(t, func(t testing.TB) {
+		b, faults := brokertest.StartFaulty(t, t.TempDir(), quickShares()...)
+		c := &shareClient{Client: b.Dial(), broker: b}
+		c.FindCoordinator("g")
+		c.CreateTopic("t", 2)
+		c.want(c.alter("t", 0), "ok")
+		end, began := offsetsEnd(b), time.Now()
+		var attempts atomic.Int32
+		twice := func(op faultfs.Op) bool {
+			return op.Kind == faultfs.Write && strings.HasSuffix(op.Name, ".log") && attempts.Add(1) <= 2
+		}
+		faults.Add(faultfs.Rule{Match: twice, Err: syscall.ENOSPC})
+		b.DeleteTopic("t")
+		waittest.Until(t, func() error { return waittest.Equal(offsetsEnd(b), end+1) })
+		if took := time.Since(began); took < 2*time.Second {
+			t.Errorf("three attempts within %v", took)
+		}
+		c.want(c.offsets(), "")
 	})
 }
 
