@@ -259,7 +259,8 @@ func TestShareGroupRestsBetweenFailedRemovalsOfATopic(t *testing.T) {
 		end, began := offsetsEnd(b), time.Now()
 		var attempts atomic.Int32
 		twice := func(op faultfs.Op) bool {
-			return op.Kind == faultfs.Write && strings.HasSuffix(op.Name, ".log") && attempts.Add(1) <= 2
+			toOffsets := strings.Contains(op.Name, replica.OffsetsTopic) && strings.HasSuffix(op.Name, ".log")
+			return op.Kind == faultfs.Write && toOffsets && attempts.Add(1) <= 2
 		}
 		faults.Add(faultfs.Rule{Match: twice, Err: syscall.ENOSPC})
 		b.DeleteTopic("t")
