@@ -118,6 +118,7 @@ func TestNodeWithDamagedFilesReturns(t *testing.T) {
 		// This is the advice for a cluster that has neither intact metadata nor a backup.
 		q.StopAll()
 		brokertest.Must(t, os.RemoveAll(filepath.Join(dir, "gregor-quorum")), os.Remove(filepath.Join(dir, meta.FileName)))
+		brokertest.Repair(t, dir, "unusable_metadata", "rebuild")
 		wantKept(t, brokertest.Start(t, dir))
 	})
 }

@@ -102,6 +102,11 @@ func (t Tools) withUsers(ctx context.Context, create bool, do func(scram.Offline
 	case n != nil:
 		return n.view(func(tree meta.Tree) error { return explainReadOnly(use(tree), n) })
 	}
+	if !conf.InCluster() {
+		if err := metadatadir.CheckNotNode(ctx, vfs.OS(), metadatadir.SearchPath(conf)); err != nil {
+			return err
+		}
+	}
 	if create {
 		if err := prepareMetadataDir(conf); err != nil {
 			return err

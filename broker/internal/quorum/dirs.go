@@ -13,7 +13,6 @@ import (
 	"strings"
 
 	"gregor/broker/config"
-	"gregor/broker/internal/integrity/repair"
 	"gregor/broker/internal/quorum/store"
 	"gregor/broker/internal/security/protection"
 	"gregor/broker/internal/storage/metadatadir"
@@ -73,7 +72,7 @@ func lockDirs(fsys vfs.FS, conf *config.Server, logger *slog.Logger) (_ *lockedD
 // others, as it does when all its disks are new. The quorum goes to the empty directory: if that turns out to be a
 // mount point, the node does not end up with two.
 func placeQuorum(fsys vfs.FS, conf *config.Server, logger *slog.Logger) (metadatadir.Location, error) {
-	if metadatadir.First(fsys, conf) != "" || !repair.RanInCluster(fsys, conf.LogDirs) {
+	if metadatadir.First(fsys, conf) != "" || !metadatadir.RanInCluster(fsys, conf.LogDirs) {
 		return metadatadir.ForEmbedded(fsys, conf, logger)
 	}
 	l, err := metadatadir.FindConfigured(fsys, conf)

@@ -8,6 +8,8 @@
 // A ledger can only prevent a deletion. One that is missing, damaged or old is written again. docs/design/deletion.md
 // has the rules.
 //
+// The same review at the start settles the logs that a node has written as a single broker, outside its cluster.
+//
 // Retention.mu and Replicas.mu are never held over I/O. Each ledger has one goroutine that writes it. A third
 // exchanges holds with the other brokers.
 package ledger

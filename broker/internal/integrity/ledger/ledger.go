@@ -53,8 +53,9 @@ func Read(c Config) *Ledger {
 
 // Review compares the open logs with the stored topics, before the catalog is filled and the broker registers. It sets
 // logs aside, and raises leader epochs both in the metadata and in topics. After a crash, the next call completes it.
+// single has the topics of a run as a single broker, if a node of a cluster has had one.
 func (l *Ledger) Review(
-	ctx context.Context, dirs *logdir.Set, control *controller.Controller, topics []controller.Topic,
+	ctx context.Context, dirs *logdir.Set, control *controller.Controller, topics, single []controller.Topic,
 ) error {
 	l.dirs = dirs
 	l.aside = setaside.NewReport(l.config.FS, dirs.Strays(), l.config.NodeID)
@@ -62,6 +63,7 @@ func (l *Ledger) Review(
 	for _, step := range []func() error{
 		func() error { return l.findLost(ctx) },
 		func() error { return l.skipUsedProducerIDs(ctx, topics) },
+		func() error { return l.reviewOutsideWrites(ctx, control, single) },
 		func() error { return l.reviewLogs(ctx, control, topics) },
 	} {
 		err := step()

@@ -13,6 +13,7 @@ import (
 	"sync"
 
 	"gregor/broker/controller"
+	"gregor/broker/internal/core/cluster"
 	"gregor/broker/internal/replication/election"
 	"gregor/broker/internal/replication/logend"
 	"gregor/broker/internal/replication/replica"
@@ -23,8 +24,6 @@ import (
 )
 
 const (
-	// runFile is in each log directory, and holds a stamp.
-	runFile      = "gregor-run.json"
 	maxStampSize = 64 << 20
 	// runsPath has a node for each broker. Its keys are the ids of the broker's log directories, each with the number
 	// of the last run that used it, and latestKey.
@@ -32,7 +31,7 @@ const (
 	latestKey = "latest"
 )
 
-// stamp says which run of the broker has last used a log directory.
+// stamp is the content of cluster.RunFile. It says which run of the broker has last used a log directory.
 type stamp struct {
 	Directory string `json:"directory"` // a random id, which a copy shares
 	Run       int64  `json:"run"`
@@ -46,14 +45,6 @@ type stamp struct {
 	Discarded map[string][]int32 `json:"discarded,omitempty"`
 	// Checksum covers the other fields. Releases before format 8 write none.
 	Checksum uint32 `json:"checksum,omitempty"`
-}
-
-// RanInCluster reports whether a broker of a cluster has used any of the log directories.
-func RanInCluster(fsys vfs.FS, dirs []string) bool {
-	return slices.ContainsFunc(dirs, func(dir string) bool {
-		_, err := fsys.Stat(filepath.Join(dir, runFile))
-		return err == nil
-	})
 }
 
 func (s stamp) sum() uint32 {
@@ -227,7 +218,7 @@ func lastRecordEpoch(l *log.Log) int32 {
 
 // read returns the zero stamp for a directory that has none, or none that can be read.
 func (r *runs) read(dir string) (s stamp) {
-	path := filepath.Join(dir, runFile)
+	path := filepath.Join(dir, cluster.RunFile)
 	data, err := vfs.ReadFile(r.config.FS, path, maxStampSize)
 	if err == nil {
 		err = json.Unmarshal(data, &s)
@@ -260,7 +251,7 @@ func writeStamp(fsys vfs.FS, dir string, s stamp) error {
 	if err != nil {
 		return err
 	}
-	if err := atomicfile.Replace(fsys, filepath.Join(dir, runFile), data); err != nil {
+	if err := atomicfile.Replace(fsys, filepath.Join(dir, cluster.RunFile), data); err != nil {
 		return err
 	}
 	return fsys.SyncDir(dir)

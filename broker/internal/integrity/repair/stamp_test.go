@@ -7,6 +7,7 @@ import (
 	"strings"
 	"testing"
 
+	"gregor/broker/internal/core/cluster"
 	"gregor/log/vfs"
 )
 
@@ -16,7 +17,7 @@ func TestChangedStampIsIgnored(t *testing.T) {
 	for text, want := range map[string]int64{
 		stored: 7, strings.Replace(stored, ":7", ":6", 1): 0, `{"directory":"D","run":5,"ended":true}`: 5,
 	} {
-		if err := os.WriteFile(filepath.Join(dir, runFile), []byte(text), 0o644); err != nil {
+		if err := os.WriteFile(filepath.Join(dir, cluster.RunFile), []byte(text), 0o644); err != nil {
 			t.Fatal(err)
 		}
 		if got := r.read(dir).Run; got != want {

@@ -45,7 +45,7 @@ const asideSuffix = ".aside"
 var kinds = []kind{
 	{fileOfLogDir, "*" + kept.Unreplayed, true, "the newest records of a partition that was gone after a crash"},
 	{fileOfLogDir, "gregor-commitlog.stale", false, "a commit log that was damaged or out of date"},
-	{fileOfLogDir, "*" + asideSuffix + "[0-9]*", false, "a file that kept the broker from starting"},
+	{fileOfLogDir, "*" + asideSuffix + "[0-9]*", false, "a file that kept the broker from starting, or was out of date"},
 	{dirOfLogDir, "*-stray", true, "a replica that was replaced; after an accepted loss, an unclean election or two " +
 		"histories, it may have the only copy of some records"},
 	{dirOfLogDir, "gregor-quorum.old[0-9]*", false, "metadata that this node had before it joined its cluster again"},

@@ -127,7 +127,7 @@ func (r *Report) Problems() (all []problem.Problem) {
 	}
 	return append(all, problem.Problem{
 		Kind: problem.RecordsSetAside, Subject: problem.Broker(r.broker),
-		Cause: fmt.Sprintf("broker %d has set aside %s with records that the metadata is too old for, such as %s",
+		Cause: fmt.Sprintf("broker %d has set aside %s with records that the metadata does not account for, such as %s",
 			r.broker, prose.Count(len(dirs), "log"), slices.Min(dirs)),
 		Fix:     "print the records, and delete them if you do not need them",
 		Command: decision.Command(protocol.SetAsideKind),

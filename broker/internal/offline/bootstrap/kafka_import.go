@@ -50,6 +50,9 @@ func ImportKafka(ctx context.Context, i Import) (*adopt.Plan, error) {
 	if location.Exists && !isUnfilled(ctx, location.File()) {
 		return nil, alreadyImported(ctx, i.FS, location)
 	}
+	if err := metadatadir.CheckNotNode(ctx, i.FS, i.Dirs); err != nil {
+		return nil, err
+	}
 	o := adopt.Options{FS: i.FS, Dirs: i.Dirs, CheckConfig: config.ValidateTopic, Full: !i.Quick, AllowMissing: i.AllowMissing,
 		Settings: i.Settings, Now: time.Now(), Progress: i.Progress}
 	if i.Configs != nil {
@@ -92,6 +95,10 @@ func isUnfilled(ctx context.Context, file string) bool {
 
 // write gives an identity to the directories that lack one, and then writes the metadata in one step.
 func (i *Import) write(ctx context.Context, plan *adopt.Plan, location metadatadir.Location) error {
+	// This comes first, because markImported replaces the evidence that Kafka has run since gregor.
+	if err := metadatadir.LeaveCluster(i.FS, i.Dirs); err != nil {
+		return err
+	}
 	adoption := plan.Adoption()
 	node := plan.NodeID
 	if node < 0 {

@@ -40,6 +40,9 @@ func (s *Store) openEmbedded(
 	if err := location.CheckCurrent(ctx, s.config.FS, tree); err != nil {
 		return nil, err
 	}
+	if err := metadatadir.LeaveCluster(s.config.FS, location.Searched); err != nil {
+		s.config.Logger.Warn("a directory still counts as that of a node; the next start tries again", "error", err)
+	}
 	if err := s.adoptInto(ctx, tree, location, found, d.ClusterID()); err != nil {
 		return nil, err
 	}

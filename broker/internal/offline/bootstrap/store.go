@@ -100,17 +100,15 @@ type JoinQuorum func(context.Context) (*quorum.Node, error)
 //
 // The caller must close Dirs and Tree if they are set, even after an error. The tree of a quorum closes with its node.
 func (s *Store) Open(ctx context.Context, join JoinQuorum) error {
+	if err := s.checkMode(ctx); err != nil {
+		return err
+	}
 	if s.config.Initial.ZooKeeper.Connect == "" { // otherwise it needs the session
 		s.restoreIdentities(ctx)
 	}
 	location, err := metadatadir.ForStart(s.config.FS, s.config.Initial, s.config.Logger)
 	if err != nil {
 		return err
-	}
-	if !s.config.Initial.InQuorum() {
-		if err := quorum.CheckNoNode(ctx, s.config.Initial); err != nil {
-			return err
-		}
 	}
 	s.metadataDir = location.Dir
 	found, err := s.planKafkaImport(ctx, location)
@@ -153,6 +151,18 @@ func (s *Store) Open(ctx context.Context, join JoinQuorum) error {
 	}
 	// The sync lets the first client find the high watermarks where they were.
 	return s.Dirs.Sync(ctx)
+}
+
+// checkMode refuses the directories of a node if the settings lack its cluster. It precedes every write.
+func (s *Store) checkMode(ctx context.Context) error {
+	conf := s.config.Initial
+	if conf.InQuorum() {
+		return nil
+	}
+	if err := quorum.CheckNoNode(ctx, conf); err != nil || conf.InCluster() {
+		return err
+	}
+	return metadatadir.CheckNotNode(ctx, s.config.FS, metadatadir.SearchPath(conf))
 }
 
 // openQuorum joins the quorum and returns whom the log directories must belong to.
@@ -219,7 +229,7 @@ func (s *Store) checkProtection(ctx context.Context) error {
 
 // openTopics fills the catalog.
 func (s *Store) openTopics(ctx context.Context, plan *logPlan) error {
-	if err := s.Ledger.Review(ctx, s.Dirs, s.Controller, plan.topics); err != nil {
+	if err := s.reviewLogs(ctx, plan); err != nil {
 		return fmt.Errorf("comparing the logs with the metadata: %w", err)
 	}
 	if s.Refill != nil {

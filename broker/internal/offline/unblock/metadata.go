@@ -25,6 +25,9 @@ func (n *Node) unusableMetadata(ctx context.Context) ([]decision.Item, error) {
 	if lost, ok := errors.AsType[*metadatadir.LostError](err); ok {
 		return []decision.Item{n.lostMetadata(lost)}, nil
 	}
+	if node, ok := errors.AsType[*metadatadir.NodeError](err); ok {
+		return []decision.Item{n.metadataOfCluster(node)}, nil
+	}
 	if twins, ok := errors.AsType[*metadatadir.TwinError](err); ok {
 		return []decision.Item{n.twinMetadata(twins)}, nil
 	}
@@ -45,6 +48,11 @@ func (n *Node) unusableMetadata(ctx context.Context) ([]decision.Item, error) {
 
 // checkEmbedded makes the checks of a start, in their order.
 func (n *Node) checkEmbedded(ctx context.Context) error {
+	if !n.conf.InCluster() {
+		if err := metadatadir.CheckNotNode(ctx, n.fs, n.dirs); err != nil {
+			return err
+		}
+	}
 	location, err := metadatadir.FindConfigured(n.fs, n.conf)
 	if err != nil || !location.Exists {
 		return err
@@ -82,6 +90,15 @@ func (n *Node) lostMetadata(lost *metadatadir.LostError) decision.Item {
 			n.setAside(n.inEachDir(metadatadir.LocationFile))),
 	}
 	return item
+}
+
+func (n *Node) metadataOfCluster(node *metadatadir.NodeError) decision.Item {
+	return decision.Item{Stake: node.Cause(), Choices: []decision.Choice{
+		decision.Advice("lose nothing: give the node's usual settings with --config, to gregor serve and to this command"),
+		choice("rebuild", "only if the cluster is lost for good and this node has all partitions: make it a single "+
+			"broker, whose replicas may be behind; at the next start "+withoutSettings,
+			func() error { return metadatadir.LeaveCluster(n.fs, n.dirs) }),
+	}}
 }
 
 func (n *Node) twinMetadata(twins *metadatadir.TwinError) decision.Item {
@@ -125,6 +142,9 @@ func (n *Node) damagedQuorum(context.Context) ([]decision.Item, error) {
 	}
 	rebuild := func() error {
 		if err := n.setEmbeddedAside()(); err != nil {
+			return err
+		}
+		if err := metadatadir.LeaveCluster(n.fs, n.dirs); err != nil {
 			return err
 		}
 		_, err := store.SetAside(dir)

@@ -25,8 +25,8 @@ func (s situation) decideAsDamaged(members []answer) decision {
 	if len(members) == 0 {
 		d.reason = s.unreachable() +
 			"no node with intact metadata answers: start the other nodes; if none has any, restore " +
-			store.DirName + " on one node from a backup and run gregor cluster recover there; without a backup, move " +
-			store.DirName + " and every gregor-meta.* out of the directories of a node that has all partitions, and " +
+			store.DirName + " on one node from a backup and run gregor cluster recover there; without a backup, stop " +
+			"a node that has all partitions, choose rebuild in gregor repair with its --data-dir, and " +
 			"start it without --cluster to have its topics found again, without their settings"
 	}
 	d.reason = fmt.Sprintf("this node has a damaged copy of the metadata (%s: %v), and replaces it once the others have "+

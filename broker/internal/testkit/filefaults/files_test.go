@@ -46,7 +46,7 @@ var files = []struct {
 	{"gregor-quorum/snapshots/2-8-9/checksum", staysWhole, "a checksum of those members"},
 	{"gregor-quorum.old1/raft.db", staysWhole, "an earlier quorum, set aside by a recovery or when the node joined again"},
 	{"gregor-renaming/", temporary, "directories that overlayfs cannot rename, while their files move"},
-	{"gregor-run.json", staysWhole, "in a cluster: the number of the last run, and whether it has ended"},
+	{"gregor-run.json", staysWhole, "marks a node of a cluster; the number of its last run, and whether that has ended"},
 	{"gregor-replicas.ledger", staysWhole, "in a cluster: the changes of replicas that the metadata must have"},
 	{"gregor-retention.ledger", staysWhole, "the cleanup settings that the metadata must have"},
 	{"gregor-revocations.json", staysWhole, "the revocation lists in effect, so that a start refuses older ones"},

@@ -1,0 +1,107 @@
+package offline_test
+
+import (
+	"io/fs"
+	"maps"
+	"os"
+	"path/filepath"
+	"strings"
+	"testing"
+
+	"gregor/broker"
+	"gregor/broker/config"
+	"gregor/broker/internal/core/cluster"
+	"gregor/broker/internal/testkit/brokertest"
+	"gregor/log/logdir"
+	"gregor/log/vfs"
+)
+
+const belongsToCluster = "belongs to a node of a cluster"
+
+// stoppedNode returns the log directory of a node whose metadata is elsewhere. Its topic t has the record of wantKept.
+func stoppedNode(t testing.TB, onZooKeeper bool) string {
+	c := brokertest.NewCluster(t, 3)
+	if onZooKeeper {
+		c.OnZooKeeper()
+	} else {
+		c.Settings[0] = []string{"metadata.log.dir", t.TempDir()}
+	}
+	c.StartAll()
+	c.CreateTopic("t", []int32{0, 1, 2})
+	produceKept(t, c.WaitForISR("t", 0, 0, 1, 2))
+	c.StopAll()
+	return c.Dirs[0]
+}
+
+func contentsOf(t testing.TB, dir string) map[string]string {
+	contents := map[string]string{}
+	brokertest.Must(t, filepath.WalkDir(dir, func(path string, _ fs.DirEntry, err error) error {
+		data, _ := os.ReadFile(path) // a directory has none
+		contents[path] = string(data)
+		return err
+	}))
+	return contents
+}
+
+func TestNodeRunsAloneOnlyOnPurpose(t *testing.T) {
+	for name, onZooKeeper := range map[string]bool{"ZooKeeper": true, "metadata.log.dir": false} {
+		brokertest.Subtest(t, name, func(t testing.TB) {
+			dir := stoppedNode(t, onZooKeeper)
+			before := contentsOf(t, dir)
+
+			brokertest.WantStartError(t, dir, belongsToCluster)
+			brokertest.WantStartError(t, dir, "--config")
+			_, errImport := broker.ImportKafka(t.Context(), broker.Import{Dirs: []string{dir}})
+			tools := broker.MetadataTools{Layers: []config.Layer{{Values: map[string]string{"log.dirs": dir}}}}
+			for _, err := range []error{errImport, tools.SetUser(t.Context(), "admin", "secret")} {
+				if err == nil || !strings.Contains(err.Error(), belongsToCluster) {
+					t.Errorf("got %v, want an error with %q", err, belongsToCluster)
+				}
+			}
+			if !maps.Equal(before, contentsOf(t, dir)) {
+				t.Error("a refused command has changed the directory")
+			}
+
+			brokertest.WantStartError(t, dir, "gregor repair --data-dir")
+			brokertest.Repair(t, dir, "unusable_metadata", "rebuild")
+			wantKept(t, brokertest.Start(t, dir))
+		})
+	}
+}
+
+func TestDirectoryThatKafkaHasTakenBackIsAdopted(t *testing.T) {
+	for name, stopKafka := range map[string]func(dir string) error{
+		"Kafka 3.9": func(dir string) error { return logdir.WriteMarker(vfs.OS(), dir, 42) },
+		"Kafka 2.8": func(dir string) error {
+			seals, _ := filepath.Glob(filepath.Join(dir, "*-delete"))
+			for _, seal := range seals {
+				if err := os.RemoveAll(seal); err != nil {
+					return err
+				}
+			}
+			return os.WriteFile(filepath.Join(dir, ".kafka_cleanshutdown"), nil, 0o644)
+		},
+	} {
+		brokertest.Subtest(t, name, func(t testing.TB) {
+			dir := stoppedNode(t, true)
+			// On a full disk, gregor leaves an empty marker too.
+			brokertest.Must(t, os.WriteFile(filepath.Join(dir, ".kafka_cleanshutdown"), nil, 0o644))
+			brokertest.WantStartError(t, dir, belongsToCluster)
+
+			brokertest.Must(t, stopKafka(dir))
+			wantKept(t, brokertest.Start(t, dir))
+		})
+	}
+}
+
+// Earlier releases have left the mark on a node that they made a single broker.
+func TestSingleBrokerDropsTheMarkOfItsFormerCluster(t *testing.T) {
+	b := startWithRecord(t)
+	b.Stop()
+	mark := filepath.Join("b", cluster.RunFile)
+	brokertest.Must(t, os.WriteFile(mark, []byte(`{"run":3}`), 0o644))
+	wantKept(t, brokertest.Start(t, "a,b"))
+	if _, err := os.Stat(mark); err == nil {
+		t.Errorf("%s is still there", mark)
+	}
+}

@@ -1,0 +1,125 @@
+package metadatadir
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"io/fs"
+	"path/filepath"
+	"slices"
+	"strings"
+
+	"gregor/broker/controller"
+	"gregor/broker/internal/core/cluster"
+	"gregor/broker/internal/core/decision"
+	"gregor/broker/meta"
+	"gregor/log/logdir"
+	"gregor/log/vfs"
+)
+
+// NodeError says that directories which were named for a single broker belong to a node of a cluster.
+type NodeError struct {
+	dir      string
+	searched []string
+}
+
+// Cause is the error without its fix.
+func (e *NodeError) Cause() string {
+	return e.dir + " belongs to a node of a cluster, but the settings are those of a single broker"
+}
+
+// Error names the cause and the fix.
+func (e *NodeError) Error() string {
+	return e.Cause() + ". Is --config missing? Give the node's usual settings, with its --cluster or zookeeper.connect. " +
+		"To make the last node a single broker, use gregor data meta import. If the cluster is lost for good, run " +
+		decision.OfflineCommand(e.searched...)
+}
+
+// CheckNotNode refuses to treat the directories of a node as those of a single broker. It would serve them without the
+// cluster's ACLs, and write under leader epochs that the cluster gives to other leaders. It changes nothing on disk.
+func CheckNotNode(ctx context.Context, fsys vfs.FS, dirs []string) error {
+	i := slices.IndexFunc(dirs, func(dir string) bool { return hasRunFile(fsys, dir) && !stoppedByKafka(fsys, dir) })
+	if i < 0 {
+		return nil
+	}
+	location, err := Find(fsys, dirs)
+	if err != nil {
+		return err
+	}
+	if location.Exists {
+		// An import has made the node a single broker. Older metadata was set aside by the start in the cluster.
+		if filled, err := hasSingleMetadata(ctx, location.File()); filled || err != nil {
+			return err
+		}
+	}
+	return &NodeError{dirs[i], dirs}
+}
+
+// hasSingleMetadata reports whether a single broker has filled a metadata file, which may also have only users.
+func hasSingleMetadata(ctx context.Context, file string) (bool, error) {
+	tree, err := meta.OpenLocal(file)
+	if err != nil {
+		return false, err
+	}
+	defer tree.Close()
+	if err := CheckSingle(ctx, tree, file); err != nil {
+		return false, err
+	}
+	isNew, err := controller.IsNew(ctx, tree)
+	return !isNew, err
+}
+
+// SingleTopics reads the topics of a single broker from an existing metadata file. It reports false if no single broker
+// has filled the file, or if its metadata has gone into a cluster.
+func SingleTopics(ctx context.Context, file string) (topics []controller.Topic, filled bool, err error) {
+	tree, err := meta.OpenLocal(file)
+	if err != nil {
+		return nil, false, err
+	}
+	defer tree.Close()
+	if isNew, err := controller.IsNew(ctx, tree); isNew || err != nil || CheckSingle(ctx, tree, file) != nil {
+		return nil, false, err
+	}
+	topics, err = controller.ReadTopics(ctx, tree)
+	return topics, err == nil, err
+}
+
+func hasRunFile(fsys vfs.FS, dir string) bool {
+	_, err := fsys.Stat(filepath.Join(dir, cluster.RunFile))
+	return err == nil
+}
+
+// stoppedByKafka reports whether Apache Kafka has taken a directory back, and has left the mark as it was.
+func stoppedByKafka(fsys vfs.FS, dir string) bool {
+	survey, err := logdir.Look(fsys, dir)
+	if err != nil || !survey.Clean {
+		return false
+	}
+	if survey.BrokerEpoch >= 0 {
+		return survey.BrokerEpoch > 0
+	}
+	// Kafka before 3.7 writes an empty shutdown marker, and so does gregor on a full disk. Only Kafka removes the
+	// directory that seals the manifest.
+	entries, err := fsys.List(dir)
+	return err == nil && !slices.ContainsFunc(entries, func(e fs.DirEntry) bool {
+		return strings.HasPrefix(e.Name(), ".gregor-") && strings.HasSuffix(e.Name(), "-delete")
+	})
+}
+
+// RanInCluster reports whether any of dirs has the mark of a node.
+func RanInCluster(fsys vfs.FS, dirs []string) bool {
+	return slices.ContainsFunc(dirs, func(dir string) bool { return hasRunFile(fsys, dir) })
+}
+
+// LeaveCluster durably removes the mark of a node. The directories must be locked.
+func LeaveCluster(fsys vfs.FS, dirs []string) (err error) {
+	for _, dir := range dirs {
+		if hasRunFile(fsys, dir) {
+			err = errors.Join(err, fsys.Remove(filepath.Join(dir, cluster.RunFile)), fsys.SyncDir(dir))
+		}
+	}
+	if err != nil {
+		return fmt.Errorf("removing the mark of the former cluster: %w", err)
+	}
+	return nil
+}
