@@ -270,7 +270,7 @@ func (q *retentionPass) evaluateAge(s *segment, f SegmentForecast) (_ SegmentFor
 	if f.NewestMs, err = s.largestTimestamp(); err != nil {
 		return f, err
 	}
-	if q.local && f.NewestMs > q.now {
+	if q.local && q.inFuture(f.NewestMs) {
 		// A timestamp in the future keeps the records, but need not keep them on this disk.
 		if f.NewestMs, err = s.writtenMs(); err != nil {
 			return f, err
@@ -280,13 +280,16 @@ func (q *retentionPass) evaluateAge(s *segment, f SegmentForecast) (_ SegmentFor
 	switch {
 	case q.least > f.DueMs:
 		f.Verdict = DeleteExpired
-	case f.NewestMs > q.now:
+	case q.inFuture(f.NewestMs):
 		f.Verdict = KeepFuture
 	default:
 		f.Verdict = KeepRecent
 	}
 	return f, nil
 }
+
+// inFuture reads the clock again, because a record that was appended during the pass is newer than q.now.
+func (q *retentionPass) inFuture(ms int64) bool { return ms > q.now && ms > q.log.now().UnixMilli() }
 
 // skipsOffsets reports whether e begins a range of skipped offsets; see tierlog.OnlySkips.
 func skipsOffsets(e *batch.Entry) bool {

@@ -350,3 +350,15 @@ func TestDeletedFilesAreAll(t *testing.T) {
 		t.Errorf("%s is there", name)
 	}
 }
+
+// A pass can take long, and a record that is appended meanwhile is newer than its start.
+func TestRecordAppendedDuringRetentionIsNotInTheFuture(t *testing.T) {
+	p := newTestLog(t, nil)
+	p.run(1, 10, time.Second)
+	pass := p.retentionPass(Retention{Ms: 60_000, Bytes: -1})
+	p.run(1, 10, time.Second)
+	f, err := pass.evaluate(0)
+	if err != nil || f.Verdict != KeepRecent {
+		t.Errorf("verdict %q, error %v", f.Verdict, err)
+	}
+}
