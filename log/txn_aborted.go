@@ -258,7 +258,10 @@ func (s *segment) setAborted(want []byte, upTo int64) error {
 	if exact && string(have) == string(want) {
 		return nil
 	}
-	s.log.logger.Warn("rebuilding the transaction index of a segment", "file", s.path(txnExt), "entries", len(want)/txnEntrySize, "found", len(have)/txnEntrySize)
+	if !exact || !s.compactionExplains(have, want) {
+		s.log.logger.Warn("rebuilding the transaction index of a segment", "file", s.path(txnExt),
+			"entries", len(want)/txnEntrySize, "found", len(have)/txnEntrySize)
+	}
 	all := append(want, rest...)
 	// The tail is replaced first, so that readers of the old entries notice that the file may have changed.
 	t := &indexTail{b: all}
@@ -271,6 +274,33 @@ func (s *segment) setAborted(want []byte, upTo int64) error {
 	}
 	s.writer.abortedInFile = len(all) / txnEntrySize
 	return nil
+}
+
+// compactionExplains reports whether the index entries have may differ from those that a replay gives only because the
+// segment was compacted. As in Kafka, the pass that removes aborted records keeps their entry as it is, and the next
+// pass drops it, although a producer snapshot may still list the transaction as open.
+func (s *segment) compactionExplains(have, replayed []byte) bool {
+	if !s.log.cfg.Load().Compacted && s.log.cleanBelow.Load() <= s.base {
+		return false
+	}
+	byMarker := make(map[int64]AbortedTxn)
+	for b := range slices.Chunk(have, txnEntrySize) {
+		a, err := decodeAborted(b)
+		if err != nil {
+			return false
+		}
+		byMarker[a.LastOffset] = a
+	}
+	for b := range slices.Chunk(replayed, txnEntrySize) {
+		want, err := decodeAborted(b)
+		a, found := byMarker[want.LastOffset]
+		covered := found && a.ProducerID == want.ProducerID && a.FirstOffset <= want.FirstOffset
+		fromSnapshot := !found && want.FirstOffset < s.base
+		if err != nil || (!covered && !fromSnapshot) {
+			return false
+		}
+	}
+	return true
 }
 
 // cutAborted truncates the transaction index to the markers below end.
@@ -378,7 +408,11 @@ func (r *recovery) endAborted() error {
 			return err
 		}
 		if !same && (err == nil || s.aborted.entries() > 0) {
-			r.logger.Warn("transaction index of a segment is not what the log says and is written anew", "file", s.path(txnExt), "entries", s.aborted.entries())
+			have, err := vfs.ReadFile(r.fs, s.path(txnExt), math.MaxInt32)
+			if err != nil || !s.compactionExplains(have, b) {
+				r.logger.Warn("transaction index of a segment is not what the log says and is written anew",
+					"file", s.path(txnExt), "entries", s.aborted.entries())
+			}
 			s.writeAborted()
 			r.changed = true
 		}

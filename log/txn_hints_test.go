@@ -10,6 +10,8 @@ import (
 	"testing"
 
 	"gregor/internal/testkit/shorttest"
+	"gregor/log/compact"
+	"gregor/log/producer"
 	"gregor/log/vfs"
 	"gregor/log/vfs/faultfs"
 )
@@ -242,5 +244,37 @@ func TestNoTransactionsNoReads(t *testing.T) {
 			t.Errorf("clean %v: aborted %v, %d reads, %d segments", clean, got, reads, len(*l.list.Load()))
 		}
 		must(t, l.Close())
+	}
+}
+
+// Compaction removes the records of an aborted transaction, and keeps its entry in the index until the next pass.
+func TestTxnIndexOfCompactedSegmentCausesNoWarning(t *testing.T) {
+	for _, replayed := range []bool{false, true} {
+		o, lines := options(newFS(t)), &logLines{}
+		o.Config = Config{SegmentBytes: 1000, Compacted: true}
+		o.Logger = lines.logger()
+		l := mustOpen(t, o)
+		for sequence := range int32(20) {
+			mustAppend(t, l, inTransaction(t, 1, sequence))
+			if sequence%3 == 2 {
+				_, err := l.AppendMarker(producer.Marker{ProducerID: 1}, 0)
+				must(t, err)
+			}
+		}
+		must(t, l.Flush())
+		limits := compact.Limits{Bytes: 1 << 20, Load: 0.9}
+		_, err := l.Clean(t.Context(), CleanOptions{Bound: l.LastStable(), Index: limits})
+		must(t, err)
+		must(t, l.Close())
+		if replayed {
+			removeFiles(t, o, snapshotExt)
+		}
+		l = mustOpen(t, reopened(o, l, true))
+		_, err = l.AbortedIn(0, l.LastStable())
+		must(t, err)
+		must(t, l.Close())
+		if lines.has("transaction index") {
+			t.Errorf("replayed=%v: %s", replayed, lines.buf.String())
+		}
 	}
 }
