@@ -43,8 +43,12 @@ func (l *Log) OnDamage(report func()) {
 	}
 }
 
-// corrupt reports damage at pos to OnDamage's function and returns it as an error.
+// corrupt reports damage at pos to OnDamage's function and returns it as an error. After a failed sync, invalid bytes
+// need not be damage, and the error is ErrOffline.
 func (s *segment) corrupt(pos int64, err error) error {
+	if s.log.syncFailed.Load() {
+		return s.log.Err() // the next Open restores the lost pages, or finds the damage
+	}
 	s.log.damage.suspicion.segment.Store(s)
 	if report := s.log.damage.suspicion.report.Load(); report != nil {
 		(*report)()

@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"syscall"
 	"testing"
+	"time"
 
 	"gregor/internal/testkit/shorttest"
 	"gregor/log/batch"
@@ -249,5 +250,33 @@ func TestFailedSyncIsFinal(t *testing.T) {
 	r.read()
 	if err := r.l.Close(); !errors.Is(err, ErrOffline) {
 		t.Fatalf("close: %v", err)
+	}
+}
+
+// Records that only the commit log has made durable are below the high watermark, but a failed sync of their segment
+// may take them out of the page cache.
+func TestReadsEndAtTheRecoveryPointAfterAFailedSync(t *testing.T) {
+	p := newTestLog(t, nil)
+	p.run(2, 100, time.Second)
+	p.add(100)
+	p.add(100)
+	must(t, p.mem.LoseWrites(p.list.Load().active().path(logExt), true))
+	p.faults.Add(faultfs.Rule{Kind: faultfs.Sync, Err: syscall.EIO})
+	if err := p.Flush(); !errors.Is(err, ErrOffline) {
+		t.Fatalf("flush: %v", err)
+	}
+	s, err := p.Read(0, 1<<20, ToLogEnd, true)
+	must(t, err)
+	defer s.Release()
+	if want := len(p.written[0]) + len(p.written[1]); s.Size != want {
+		t.Errorf("a read returns %d bytes, and %d are synced", s.Size, want)
+	}
+	for offset := int64(2); offset < 4; offset++ {
+		if _, err := p.Read(offset, 1<<20, ToLogEnd, true); !errors.Is(err, ErrOffline) {
+			t.Errorf("reading offset %d: %v", offset, err)
+		}
+	}
+	if err := p.list.Load().active().corrupt(0, batch.ErrCorrupt); !errors.Is(err, ErrOffline) {
+		t.Errorf("a search that meets the lost bytes: %v", err)
 	}
 }

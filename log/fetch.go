@@ -106,6 +106,22 @@ func (l *Log) view(limit ReadLimit) view {
 	}
 }
 
+// trustedBound returns the bound of v, lowered to the recovery point if a sync has failed.
+func (l *Log) trustedBound(v *view) logPosition {
+	if !l.syncFailed.Load() {
+		return v.bound
+	}
+	synced := l.syncedEnd()
+	switch {
+	case synced.offset >= v.bound.offset:
+		return v.bound
+	case synced.pos == 0: // its position is not known, so its whole segment is left out
+		base := v.list.unresolvedPosition(synced.offset).segment
+		return logPosition{offset: base, segment: base}
+	}
+	return synced
+}
+
 // readView sets the slice and the aborted transactions of out. The caller releases the slice after an error.
 func (l *Log) readView(turns readTurns, v *view, r *FetchRequest, out *Fetched) error {
 	if l.closed.Load() {
@@ -119,7 +135,11 @@ func (l *Log) readView(turns readTurns, v *view, r *FetchRequest, out *Fetched) 
 	if r.MaxBytes == math.MaxInt {
 		checkBytes = 0
 	}
-	slice, err := list.slice(turns, r.Offset, checkBytes, v.bound)
+	bound := l.trustedBound(v)
+	slice, err := list.slice(turns, r.Offset, checkBytes, bound)
+	if err == nil && slice.Size == 0 && bound != v.bound && r.Offset < v.bound.offset {
+		return l.Err()
+	}
 	out.Slice = slice.fit(r.MaxBytes, r.MinOne)
 	if err != nil || out.Size == 0 {
 		return err

@@ -34,6 +34,7 @@ type Log struct {
 	list       atomic.Pointer[segments]
 	epochsNow  atomic.Pointer[epochList]
 	failure    atomic.Pointer[offlineError] // nil while the log is online
+	syncFailed atomic.Bool                  // see failSync
 	closed     atomic.Bool
 	// recovered is set when Open has finished, and openedFile when keepFileLimit may have a file to close.
 	recovered, openedFile atomic.Bool
@@ -200,6 +201,14 @@ func (l *Log) setOffline(err error) error {
 	l.waiters.wakeAll()
 	l.onOffline()
 	return f
+}
+
+// failSync takes the log offline after a failed sync. The kernel may drop the pages that it could not write, so the
+// bytes above the recovery point are no longer read, although the commit log may have made them durable.
+func (l *Log) failSync(err error) error {
+	err = l.setOffline(err)
+	l.syncFailed.Store(true) // after the failure, which is what readers return
+	return err
 }
 
 func (l *Log) offlineIf(err error) error {

@@ -93,7 +93,7 @@ func (l *Log) syncMirrorForRoll(s *segment) error {
 		return nil
 	}
 	if err := s.data.file.Sync(); err != nil {
-		return l.setOffline(fmt.Errorf("syncing %s: %w", s.path(logExt), err))
+		return l.failSync(fmt.Errorf("syncing %s: %w", s.path(logExt), err))
 	}
 	if err := l.fs.SyncDir(l.Dir()); err != nil {
 		return l.storageFailed(err)

@@ -241,7 +241,7 @@ func (l *Log) endSync(t commit.Target, err error) bool {
 		return false
 	}
 	if err != nil {
-		_ = l.setOffline(err) // it logs the error, and the next append returns it
+		_ = l.failSync(err) // it logs the error, and the next append returns it
 		return false
 	}
 	end := logPosition{offset: t.Offset, segment: t.Segment, pos: t.Position}

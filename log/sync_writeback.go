@@ -154,7 +154,7 @@ func (s *segment) ownDescriptor() (file vfs.File, done func(error)) {
 	return file, func(err error) {
 		defer file.Close()
 		if err != nil {
-			_ = l.setOffline(fmt.Errorf("writing %s to the disk: %w", s.path(logExt), err))
+			_ = l.failSync(fmt.Errorf("writing %s to the disk: %w", s.path(logExt), err))
 		}
 	}
 }
