@@ -56,7 +56,7 @@ func UncleanTo(chosen int32) func(controller.Partition, Conditions) (controller.
 			return p, kafkaerr.New(kerr.EligibleLeadersNotAvailable,
 				"None of the replicas %v is available. Start one of these brokers and try again.", p.Replicas)
 		case chosen == NoLeader:
-			p.Leader = BestLog(healthy, c.Logs)
+			p.Leader = BestLog(c.withoutEmptyNewcomers(p, healthy), c.Logs)
 		case slices.Contains(healthy, chosen):
 			p.Leader = chosen
 		default:
@@ -68,6 +68,16 @@ func UncleanTo(chosen int32) func(controller.Partition, Conditions) (controller.
 		p.ELR, p.LastKnownELR, p.Unverified = nil, nil, nil
 		return p, nil
 	}
+}
+
+// withoutEmptyNewcomers leaves out the candidates that a reassignment adds and that are not known to have records,
+// unless no other would remain.
+func (c Conditions) withoutEmptyNewcomers(p controller.Partition, candidates []int32) []int32 {
+	empty := filter(p.Adding, func(id int32) bool { return c.Logs[id].Offset == 0 || c.Logs[id].Epoch == -1 })
+	if others := without(candidates, empty); len(others) > 0 {
+		return others
+	}
+	return candidates
 }
 
 // Balance counts, for each broker, the partitions that it should lead. The zero value is ready to use.

@@ -90,6 +90,10 @@ func TestFailover(t *testing.T) {
 		{"123 1 12", "--H", 2, true, "123 3 3", election.UncleanReason},
 		{"123 x x", "DHH", 2, true, "123 2 2", election.UncleanReason},
 		{"123 x 1", "-DQ", 2, true, "123 x 1", ""},
+		{"21 x 1 +2 -1", "-H", 1, true, "21 x 1 +2 -1", ""},
+		{"21 1 1 +2 -1", "-H", 1, true, "21 x 1 +2 -1", "broker 1 is offline"},
+		{"21 1 12 +2 -1", "-H", 1, true, "21 2 2 +2 -1", "broker 1 is offline"},
+		{"321 x 1 +3 -1", "-HH", 1, true, "321 2 2 +3 -1", election.UncleanReason},
 
 		{"123 1 123", "SHH", 3, false, "123 2 23", "broker 1 is shutting down"},
 		{"123 1 123", "HSH", 3, false, "123 1 13", "broker 2 is shutting down"},
@@ -147,6 +151,7 @@ func TestRequests(t *testing.T) {
 		{election.Preferred, "123 2 123", "SHH", "", kerr.PreferredLeaderNotAvailable},
 		{election.Preferred, "123 2 123", "QHH", "", kerr.PreferredLeaderNotAvailable},
 		{election.Unclean, "123 x 1", "-SH", "123 3 3", nil},
+		{election.Unclean, "21 x 1 +2 -1", "-H", "21 2 2 +2 -1", nil},
 		{election.Unclean, "123 1 1", "DHH", "", kerr.ElectionNotNeeded},
 		{election.Unclean, "12 x 1", "--H", "", kerr.EligibleLeadersNotAvailable},
 

@@ -61,12 +61,19 @@ func (c Conditions) fillVacancy(p controller.Partition) (next controller.Partiti
 		return c.electCleanly(p, leader), fmt.Sprintf("broker %d is an eligible leader replica", leader)
 	case leader != NoLeader:
 		return c.electCleanly(p, leader), fmt.Sprintf("broker %d is back", leader)
-	case c.Unclean:
+	case c.mayElectUncleanly(p):
 		if unclean, err := Unclean(p, c); err == nil {
 			return unclean, UncleanReason
 		}
 	}
 	return p, ""
+}
+
+// mayElectUncleanly reports whether the controller may hold an unclean election by itself. The replicas that a
+// reassignment adds do not make one possible: an empty one would lead, the reassignment would be complete, and the only
+// copy would be deleted when its broker returns.
+func (c Conditions) mayElectUncleanly(p controller.Partition) bool {
+	return c.Unclean && len(c.healthy(p, without(p.Replicas, p.Adding))) > 0
 }
 
 func (c Conditions) dropsSilent(p controller.Partition) bool {

@@ -72,7 +72,7 @@ func Compare(p controller.Partition, c Conditions) Comparison {
 	case p.LeaderEpoch < 0 || len(p.Replicas) == 1:
 		return Comparison{}
 	case len(candidates) > 1 || c.cleanLeader(p) != NoLeader:
-	case c.Unclean && len(c.healthy(p, p.Replicas)) > 0:
+	case c.mayElectUncleanly(p):
 		candidates, pool = c.healthy(p, p.Replicas), p.Replicas
 	case len(candidates) == 1 && len(pool) > 1:
 		return Comparison{Ask: c.healthy(p, p.Replicas), Absent: without(pool, candidates), Alone: true}
