@@ -46,6 +46,9 @@ func markIfSettingsLost(fsys vfs.FS, location metadatadir.Location, plan *adopt.
 
 // checkLostSettings looks for the mark, and refuses a start that would allow what the lost ACLs have denied.
 func (s *Store) checkLostSettings() error {
+	if len(s.ranAlone.files) > 0 {
+		return nil // the note is that of the single broker, and the cluster has its settings
+	}
 	s.lostSettings.path = s.findNote(lostSettingsFile)
 	if acls := s.config.Initial.Authorization; s.SettingsLost() && acls.Enabled && acls.AllowIfNoACL {
 		return fmt.Errorf("%s, so allow.everyone.if.no.acl.found=true would open every topic to everyone: restore that "+

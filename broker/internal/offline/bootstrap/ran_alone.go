@@ -13,20 +13,21 @@ import (
 	"gregor/broker/meta"
 )
 
+// singleRuns is what a node of a cluster has left from running as a single broker.
+type singleRuns struct {
+	files  []string // of the metadata; each log directory may have been served by itself
+	topics []controller.Topic
+}
+
 // reviewLogs compares the open logs with the metadata, and with that which a node has from a run as a single broker.
 func (s *Store) reviewLogs(ctx context.Context, plan *logPlan) error {
-	var files []string
-	var single []controller.Topic
-	if s.config.Initial.InCluster() {
-		files, single = s.findSingleMetadata(ctx)
-	}
-	if err := s.Ledger.Review(ctx, s.Dirs, s.Controller, plan.topics, single); err != nil {
+	if err := s.Ledger.Review(ctx, s.Dirs, s.Controller, plan.topics, s.ranAlone.topics); err != nil {
 		return err
 	}
 	if s.Dirs.Offline() != nil {
 		return nil // the next start needs the files for the logs of that directory
 	}
-	for _, file := range files {
+	for _, file := range s.ranAlone.files {
 		if err := s.retireSingleMetadata(file); err != nil {
 			s.config.Logger.Warn("cannot set aside the metadata of a single broker; the next start tries again",
 				"file", file, "error", err)
@@ -35,9 +36,8 @@ func (s *Store) reviewLogs(ctx context.Context, plan *logPlan) error {
 	return nil
 }
 
-// findSingleMetadata returns the metadata files that were not moved into the cluster, and their topics. There can be
-// several, because each log directory may have been served by itself.
-func (s *Store) findSingleMetadata(ctx context.Context) (files []string, topics []controller.Topic) {
+// findSingleRuns reads the metadata files that were not moved into the cluster. The directories must be locked.
+func (s *Store) findSingleRuns(ctx context.Context) (runs singleRuns) {
 	for _, dir := range metadatadir.SearchPath(s.config.Initial) {
 		file := filepath.Join(dir, meta.FileName)
 		if _, err := os.Lstat(file); err != nil {
@@ -47,22 +47,25 @@ func (s *Store) findSingleMetadata(ctx context.Context) (files []string, topics 
 		if err != nil {
 			s.config.Logger.Warn("cannot tell whether this node has run as a single broker", "file", file, "error", err)
 		} else if filled {
-			files, topics = append(files, file), append(topics, found...)
+			runs.files = append(runs.files, file)
+			runs.topics = append(runs.topics, found...)
 		}
 	}
-	return files, topics
+	return runs
 }
 
 // retireSingleMetadata keeps a single broker from starting on the file, and the next start from reviewing the logs
 // again. The file goes last, so that a crash leaves the step to be repeated.
 func (s *Store) retireSingleMetadata(file string) error {
 	for _, dir := range metadatadir.SearchPath(s.config.Initial) {
-		err := s.config.FS.Remove(filepath.Join(dir, metadatadir.LocationFile))
-		if err == nil {
-			err = s.config.FS.SyncDir(dir)
-		}
-		if err != nil && !errors.Is(err, fs.ErrNotExist) {
-			return err
+		for _, name := range []string{metadatadir.LocationFile, lostSettingsFile} {
+			err := s.config.FS.Remove(filepath.Join(dir, name))
+			if err == nil {
+				err = s.config.FS.SyncDir(dir)
+			}
+			if err != nil && !errors.Is(err, fs.ErrNotExist) {
+				return err
+			}
 		}
 	}
 	if err := setaside.File(s.config.FS, file); err != nil {

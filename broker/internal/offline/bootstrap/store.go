@@ -87,6 +87,7 @@ type Store struct {
 	lostSettings   note // lostSettingsFile
 	lostPartitions note // lostPartitionsFile
 	newDisks       newDisks
+	ranAlone       singleRuns
 }
 
 // New returns a store that has not opened anything yet.
@@ -183,6 +184,7 @@ func (s *Store) planLogs(
 	var topics []controller.Topic
 	if s.config.Initial.InCluster() {
 		topics, err = s.readShared(ctx, d)
+		s.ranAlone = s.findSingleRuns(ctx)
 	} else {
 		topics, err = s.openEmbedded(ctx, d, location, found)
 	}
