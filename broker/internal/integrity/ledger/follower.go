@@ -41,6 +41,15 @@ func (l *Ledger) noteDoubt(dir *logdir.Partition, v verdict) {
 	l.doubts.Store(dir.ID(), d)
 }
 
+// Distrust has the last leader epoch of a log compared with the leader's before it follows. It is for a log that
+// something other than this node of the cluster may have written.
+func (l *Ledger) Distrust(id logdir.TopicPartition) {
+	value, _ := l.doubts.Load(id)
+	d, _ := value.(doubt)
+	d.notedEpoch = replica.NoEpoch
+	l.doubts.Store(id, d)
+}
+
 func (l *Ledger) doubtOf(p *replica.Partition) (doubt, bool) {
 	value, _ := l.doubts.Load(p.ID())
 	d, found := value.(doubt)

@@ -4,16 +4,19 @@ import (
 	"bytes"
 	"os"
 	"path/filepath"
+	"strings"
 	"testing"
 
 	"gregor/broker/internal/core/cluster"
+	"gregor/broker/internal/core/stamp"
 	"gregor/broker/internal/testkit/brokertest"
 	"gregor/broker/meta"
+	"gregor/internal/testkit/waittest"
 )
 
 // startToRunAlone returns a cluster whose topics t and idle have the record "first", and are led by broker 0.
 func startToRunAlone(t testing.TB, onZooKeeper bool) *brokertest.Cluster {
-	c := brokertest.NewCluster(t, 3, "min.insync.replicas", "1")
+	c := brokertest.NewCluster(t, 3, "min.insync.replicas", "1", "controlled.shutdown.enable", "false")
 	if onZooKeeper {
 		c.OnZooKeeper()
 	} else {
@@ -85,6 +88,9 @@ func TestReplicaThatRanAlone(t *testing.T) {
 			produceValue(t, c.WaitForISR("t", 0, 1, 2), "t", 0, "second")
 			c.Start(0)
 			wantSetAside(c, 0, "stray")
+			if report := healthReport(c.Brokers[0]); strings.Contains(report, "settings_lost") {
+				t.Errorf("the cluster has lost no settings, but health says:\n%s", report)
+			}
 			wantOneHistory(c, "first", "second")
 
 			// The metadata of the single broker neither opens the way again, nor costs the replica another copy.
@@ -139,5 +145,30 @@ func TestReplicaThatRanAloneLeadsIfNoOtherReturns(t *testing.T) {
 		c.Start(1, 2)
 		wantSetAside(c, 1, "other")
 		wantOneHistory(c, "first", "stray", "second")
+	})
+}
+
+func TestReplicaThatRanAloneIsComparedWithoutItsMetadata(t *testing.T) {
+	brokertest.Run(t, func(t testing.TB) {
+		c := startToRunAlone(t, true)
+		waittest.For(t, func() bool {
+			number, _, _ := c.ZooKeeper.Get(t.Context(), "/gregor/ledger/0")
+			return len(number) > 0
+		})
+		c.Brokers[0].Stop()
+		// As after a controlled shutdown in which the broker has followed, the ledger knows the next leader epoch.
+		ledger := filepath.Join(c.Dirs[0], "gregor-replicas.ledger")
+		noted := stamp.Encode(`{"sequence":9,"entries":{"t-0":{"leader_epoch":1,"elected":1,"earlier":1}}}`)
+		brokertest.Must(t, os.WriteFile(ledger, noted, 0o644))
+		runAlone(c, 0, "stray")
+		brokertest.Must(t, os.Remove(filepath.Join(c.Dirs[0], meta.FileName)))
+		produceValue(t, c.WaitForISR("t", 0, 1, 2), "t", 0, "second")
+		if epoch := c.State("t", 0).LeaderEpoch; epoch != 1 {
+			t.Fatalf("the cluster has written under leader epoch %d, and the single broker under 1", epoch)
+		}
+		c.Start(0)
+		waittest.For(t, func() bool { return strings.Contains(healthReport(c.Brokers[0]), "disputed_records") })
+		c.WaitForISR("idle", 0, 0, 1, 2)
+		wantValues(t, c.WaitForISR("t", 0, 1, 2), "t", "first", "second")
 	})
 }
