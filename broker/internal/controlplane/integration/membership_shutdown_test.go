@@ -9,6 +9,7 @@ import (
 	"sync"
 	"testing"
 
+	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"gregor/broker"
@@ -87,6 +88,22 @@ func TestShutdownLosesNoAcknowledgedRecord(t *testing.T) {
 			}
 		})
 	}
+}
+
+// The new leader may hear of its election, and acknowledge records, long before the old one does.
+func TestStoppingLeaderListsNoOutdatedEnd(t *testing.T) {
+	brokertest.Run(t, func(t testing.TB) {
+		s := startStopping(t, 1).createTopic()
+		client := s.leader.Dial()
+		resume := s.leader.Replicas().Locks().Lock("t") // LeaderAndIsr waits for it
+		var stopped sync.WaitGroup
+		stopped.Go(s.leader.Stop)
+		waittest.For(t, func() bool { return s.Brokers[2].Partition("t", 0).Leadership().IsLeader })
+		resp := kafkatest.Do[*kmsg.ListOffsetsResponse](client, 5, kafkatest.ListOffsetsRequest("t", -1, 0))
+		resume()
+		stopped.Wait()
+		kafkatest.WantCode(t, "ListOffsets", resp.Topics[0].Partitions[0].ErrorCode, kerr.OffsetNotAvailable)
+	})
 }
 
 func TestNoControlledShutdown(t *testing.T) {

@@ -68,6 +68,7 @@ func (m *Member) HandOver(ctx context.Context) {
 func (m *Member) handOver(ctx context.Context) {
 	began := time.Now()
 	led := m.prepareTransfer(ctx)
+	m.shutdown.Liveness.ExpectReplacement()
 	remaining, err := m.askWithRetries(ctx)
 
 	announcing, cancel := context.WithTimeout(ctx, announceLimit)

@@ -100,6 +100,7 @@ type Monitor struct {
 
 	// See outdated.go.
 	replaced       atomic.Pointer[[]byte]
+	handingOver    atomic.Bool
 	replaceableFor int // ticks
 	turnsAway      bool
 

@@ -70,9 +70,20 @@ func (m *Monitor) noteReplaced() {
 }
 
 // MayBeReplaced reports whether this broker may have lost partitions without knowing it, because its disk hangs or has
-// just hung. That begins before its clients are sent away.
+// just hung, or after ExpectReplacement. That begins before its clients are sent away.
 func (m *Monitor) MayBeReplaced() bool {
-	return m != nil && m.conf.Disks.Report().Outdated && m.anotherWorks(m.conf.Cluster.Snapshot().Self)
+	if m == nil {
+		return false
+	}
+	return m.handingOver.Load() || (m.conf.Disks.Report().Outdated && m.anotherWorks(m.conf.Cluster.Snapshot().Self))
+}
+
+// ExpectReplacement is called before a stopping broker asks the controller to move its leaderships. The new leaders may
+// acknowledge records before this broker hears of them.
+func (m *Monitor) ExpectReplacement() {
+	if m != nil {
+		m.handingOver.Store(true)
+	}
 }
 
 // turnAwayIfOutdated belongs to the goroutine that counts the ticks.
