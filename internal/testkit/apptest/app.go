@@ -75,6 +75,9 @@ type process struct {
 	cluster  Cluster
 	operator *kgo.Client
 	producer *kgo.Client
+	// These only ask questions: as the operator, and as the application's user.
+	health   *kgo.Client
+	registry *kgo.Client
 
 	alive   context.Context // ends all requests
 	kill    context.CancelFunc
@@ -105,8 +108,10 @@ func (a *App) Start(ctx context.Context, c Cluster) error {
 	p := &process{App: a, cluster: c, writing: make(chan struct{}, 1), rush: make(chan struct{}, 1)}
 	p.alive, p.kill = context.WithCancel(ctx)
 	p.working, p.finish = context.WithCancel(p.alive)
-	p.operator = a.Operator(c)
-	p.producer = p.newClient("producer", asGregor())
+	p.operator = connect(a.operatorOptions(c))
+	p.producer = p.newClient("producer")
+	p.health = a.Operator(c)
+	p.registry = p.newClient("registry", asGregor())
 	a.running = p
 	if !c.Kafka {
 		if err := a.retry(ctx, p.registerSchema); err != nil {
@@ -147,6 +152,8 @@ func (a *App) Kill() {
 	p.loops.Wait()
 	p.producer.Close()
 	p.operator.Close()
+	p.health.Close()
+	p.registry.Close()
 }
 
 // Hang makes the members of any group but StreamsGroup hang before their next commit, and waits until one does. They

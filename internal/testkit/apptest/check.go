@@ -126,7 +126,7 @@ func (a *App) Explain(ctx context.Context, violation error) (explaining problem.
 }
 
 func (p *process) problems(ctx context.Context) (problem.List, error) {
-	return Ask[problem.List](ctx, p.operator, string(protocol.ClusterProblems), problem.Scope{All: true})
+	return Ask[problem.List](ctx, p.health, string(protocol.ClusterProblems), problem.Scope{All: true})
 }
 
 func (c *check) healthIsQuiet(ctx context.Context) error {

@@ -22,12 +22,17 @@ import (
 
 // Operator returns a client with all rights, which the caller must close.
 func (a *App) Operator(c Cluster) *kgo.Client {
-	byName := kgo.MaxVersions(versionsUpTo(kmsg.Fetch, 12)) // later versions name topics by id
-	seeds := kgo.SeedBrokers(c.OperatorServers...)
-	return connect(append(a.commonOptions(), seeds, kgo.Dialer(a.options.Dial), byName, asGregor(), kgo.SASL(c.OperatorLogin...)))
+	return connect(append(a.operatorOptions(c), asGregor()))
 }
 
-// asGregor lets a client ask questions. Consumers go without it, so that a broker that is cut off turns them away.
+func (a *App) operatorOptions(c Cluster) []kgo.Opt {
+	byName := kgo.MaxVersions(versionsUpTo(kmsg.Fetch, 12)) // later versions name topics by id
+	seeds := kgo.SeedBrokers(c.OperatorServers...)
+	return append(a.commonOptions(), seeds, kgo.Dialer(a.options.Dial), byName, kgo.SASL(c.OperatorLogin...))
+}
+
+// asGregor lets a client ask questions. A broker that is cut off does not turn such a client away, and may describe
+// itself as the only broker, which the client then never leaves. So clients that read or write go without it.
 func asGregor() kgo.Opt { return kgo.SoftwareNameAndVersion(peers.SoftwareName, "test") }
 
 func (p *process) newClient(name string, more ...kgo.Opt) *kgo.Client {

@@ -53,7 +53,7 @@ func (p *process) registerSchema(ctx context.Context) error {
 
 func (p *process) askRegistry(ctx context.Context, method, path string, body []byte) (answer registered, err error) {
 	req := registryapi.Request{Method: method, Path: path, Body: body}
-	resp, err := Ask[registryapi.Response](ctx, p.producer, registryapi.Question, req)
+	resp, err := Ask[registryapi.Response](ctx, p.registry, registryapi.Question, req)
 	if err != nil {
 		return answer, err
 	}
