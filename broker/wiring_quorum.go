@@ -29,6 +29,7 @@ func (b *instance) newQuorum(s *services) *quorum.Node {
 		CheckNew:     func(ctx context.Context) error { return b.checkBucketVacant(ctx, s) },
 		Progress:     b.reportProgress,
 		CheckSecrets: checkSecretsEncrypted,
+		TestHook:     b.testHook,
 	})
 }
 

@@ -10,6 +10,7 @@ import (
 	"gregor/broker/config"
 	"gregor/broker/internal/core/api"
 	"gregor/broker/internal/core/diskwatch"
+	"gregor/broker/internal/core/testhook"
 	"gregor/broker/internal/quorum/discovery"
 	"gregor/broker/internal/quorum/formation"
 	"gregor/broker/internal/quorum/link"
@@ -30,9 +31,10 @@ type Config struct {
 	Progress func(step string)
 	// CheckSecrets refuses a single broker's metadata if it has secrets in the clear, which a cluster must not store.
 	CheckSecrets func(context.Context, meta.Tree) error
-	// Separating and CheckNew are those of [formation.Config].
+	// Separating, CheckNew and TestHook are those of [formation.Config].
 	Separating func(context.Context, meta.Tree) error
 	CheckNew   func(context.Context) error
+	TestHook   testhook.Hook
 }
 
 // Node is a broker's part of the quorum. The broker calls, in this order: New, Wrap, Start, SetAuthorizer,
@@ -119,6 +121,7 @@ func (n *Node) Start(ctx context.Context, server *wire.Server) (err error) {
 		SessionTimeout:  conf.Cluster.SessionTimeout,
 		Separating:      n.config.Separating,
 		CheckNew:        n.config.CheckNew,
+		TestHook:        n.config.TestHook,
 		Waiting:         n.config.Progress,
 		Logger:          n.config.Logger,
 	})

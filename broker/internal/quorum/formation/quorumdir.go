@@ -112,6 +112,7 @@ func (s *starter) startNode() (n *node.Node, err error) {
 			return nil, err
 		}
 	}
+	s.TestHook.Visit(&opened)
 	return node.Start(node.Config{
 		Store: opened, Network: s.greeter.detours, Mux: s.Mux, Address: s.Address,
 		ElectionTimeout: s.ElectionTimeout, SessionTimeout: s.SessionTimeout, Logger: s.Logger,

@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"gregor/broker/internal/core/diskwatch"
+	"gregor/broker/internal/core/testhook"
 	"gregor/broker/internal/quorum/roster"
 	"gregor/broker/internal/quorum/route"
 	"gregor/broker/internal/quorum/rpc"
@@ -57,6 +58,8 @@ type Config struct {
 	Separating func(context.Context, meta.Tree) error
 	// CheckNew, if not nil, may refuse to form a cluster of empty nodes. Nothing has been written by then.
 	CheckNew func(context.Context) error
+	// TestHook gets the store before raft starts on it.
+	TestHook testhook.Hook
 }
 
 // starter is the state of one Start. Once raft runs, it belongs to the goroutine of the Member.

@@ -34,8 +34,9 @@ type database struct {
 	bolt *raftboltdb.BoltStore
 
 	write       sync.Mutex
-	pendingTerm uint64 // a term that raft has been told is stored, and is not yet; guarded by write
-	truncated   bool   // the last change removed the end of the log; guarded by write
+	beforeWrite func() error // see Store.BeforeWrite; guarded by write
+	pendingTerm uint64       // a term that raft has been told is stored, and is not yet; guarded by write
+	truncated   bool         // the last change removed the end of the log; guarded by write
 
 	summary  atomic.Pointer[Summary]   // replaced while write is held
 	expected atomic.Pointer[compacted] // of the snapshot that is being installed
@@ -117,6 +118,11 @@ func (db *database) tryChange(f func() error) error {
 		return err
 	}
 	err := guard(func() error {
+		if db.beforeWrite != nil {
+			if err := db.beforeWrite(); err != nil {
+				return err
+			}
+		}
 		if db.pendingTerm != 0 {
 			if err := db.putNumber(termKey, db.pendingTerm); err != nil {
 				return err

@@ -78,6 +78,14 @@ func resume(snapshots *snapshotStore, newest *raft.SnapshotMeta) error {
 	return snapshots.db.adoptSnapshot(newest.Index, newest.Term)
 }
 
+// BeforeWrite lets a test play the disk, which bbolt uses without a vfs.FS. The function is called before each change
+// of raft.db. It may block, and its error counts as that of the write.
+func (s *Store) BeforeWrite(disk func() error) {
+	s.db.write.Lock()
+	defer s.db.write.Unlock()
+	s.db.beforeWrite = disk
+}
+
 // Failed returns a channel that is closed when the store can no longer be trusted. The node must then stop.
 func (s *Store) Failed() <-chan struct{} { return s.db.failed }
 
