@@ -7,6 +7,7 @@ import (
 	"io/fs"
 	"math"
 
+	"gregor/internal/invariants"
 	"gregor/log/batch"
 	"gregor/log/vfs"
 )
@@ -146,7 +147,7 @@ func (r *recovery) resume(s *segment, size int64) (entryPosition, error) {
 	if !r.headersOnly {
 		below = r.recoveryPoint - s.base
 	}
-	if size <= smallSegment || below <= 0 {
+	if size <= invariants.Threshold[int64]("small-segment", smallSegment, 256) || below <= 0 {
 		return entryPosition{}, nil
 	}
 	at, err := s.resumeAt(size, below, r.headersOnly)

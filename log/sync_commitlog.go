@@ -171,7 +171,7 @@ func (l *Log) needsOwnSync(mayDefer bool) bool {
 	defer l.flush.Unlock()
 	g := &l.flush.gaps
 	open := g.last > g.syncing
-	if open && mayDefer && g.bytes < fullSync {
+	if open && mayDefer && g.bytes < invariants.Threshold[int64]("full-sync", fullSync, 1<<10) {
 		g.deferred = true
 		return false
 	}

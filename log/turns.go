@@ -1,6 +1,7 @@
 package log
 
 import (
+	"gregor/internal/invariants"
 	"gregor/internal/logapi/diskroom"
 	"gregor/internal/logapi/diskturn"
 	"gregor/log/vfs"
@@ -113,7 +114,7 @@ func (t readTurns) load(file vfs.File, first entryPosition, end int64, maxBytes 
 
 // AppendBacklog is Append for records that no acknowledgement waits for. It may wait for the disk.
 func (f *Follower) AppendBacklog(records []byte) (int, error) {
-	return f.append(records, syncMode{bulk: len(records) >= bulkAppendBytes})
+	return f.append(records, syncMode{bulk: len(records) >= invariants.Threshold("bulk-append", bulkAppendBytes, 1<<10)})
 }
 
 // writeBackInTurn sends the last size bytes of the log to the disk, which leaves little for their sync to do. On a slow

@@ -6,6 +6,7 @@ import (
 	"path/filepath"
 	"slices"
 
+	"gregor/internal/invariants"
 	"gregor/log/producer"
 	"gregor/log/vfs"
 )
@@ -80,7 +81,8 @@ func (l *Log) readSnapshot(offset int64) ([]producer.Entry, error) {
 
 // snapshotDue reports whether Tick should write a snapshot inside the segment. Log.mu must be held.
 func (l *Log) snapshotDue() bool {
-	return l.bytesSinceHints() >= snapshotEvery || l.snapshotIsStale(staleAtTick)
+	every := invariants.Threshold[int64]("producer-snapshot", snapshotEvery, 4<<10)
+	return l.bytesSinceHints() >= every || l.snapshotIsStale(staleAtTick)
 }
 
 // snapshotIsStale reports whether a restart would delay the expiry of producers by more than 1/fraction of

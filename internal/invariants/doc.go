@@ -8,4 +8,6 @@
 //	}
 //
 // An assertion states what only a bug can break. What a request, a file or a peer can break is an error.
+//
+// In the same builds, the simulation can lower each size that the code gets from [Threshold].
 package invariants

@@ -8,6 +8,16 @@ import (
 	"testing"
 )
 
+func TestOnlyAListedThresholdIsSmall(t *testing.T) {
+	t.Setenv(SmallThresholds, "first second")
+	if got := Threshold("second", 100, 1); (got == 1) != Enabled {
+		t.Errorf("a listed threshold is %d, and Enabled is %t", got, Enabled)
+	}
+	if got := Threshold("sec", 100, 1); got != 100 {
+		t.Errorf("a threshold that is not listed is %d, want 100", got)
+	}
+}
+
 func TestViolationEndsProgramDespiteRecover(t *testing.T) {
 	const variable = "GREGOR_TEST_VIOLATION"
 	if os.Getenv(variable) != "" {

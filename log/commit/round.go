@@ -6,6 +6,7 @@ import (
 	"syscall"
 	"time"
 
+	"gregor/internal/invariants"
 	"gregor/internal/logapi/diskturn"
 )
 
@@ -65,7 +66,7 @@ func (c *Committer) begin(sources []Source) *round {
 		}
 		c.stats.sources.Add(1)
 		c.stats.files.Add(uint64(len(target.Files)))
-		if target.Bytes >= largeBytes {
+		if target.Bytes >= invariants.Threshold[int64]("large-sync", largeBytes, 1<<10) {
 			c.startLarge(item{s, target})
 			continue
 		}

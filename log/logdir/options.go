@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"gregor/internal/files/osfile"
+	"gregor/internal/invariants"
 	"gregor/log"
 	"gregor/log/commit"
 	"gregor/log/vfs"
@@ -147,7 +148,7 @@ func (o Options) withDefaults() Options {
 		o.HighWatermarkInterval = DefaultHighWatermarkInterval
 	}
 	o.CommitLogBytes = cmp.Or(o.CommitLogBytes, defaultCommitLogBytes)
-	o.renewalBytes = cmp.Or(o.renewalBytes, defaultRenewalBytes)
+	o.renewalBytes = cmp.Or(o.renewalBytes, invariants.Threshold[int64]("recovery-bound", defaultRenewalBytes, 16<<10))
 	if o.open == nil {
 		o.open = openLog
 	}

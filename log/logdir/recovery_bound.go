@@ -6,6 +6,7 @@ import (
 	"sync/atomic"
 	"time"
 
+	"gregor/internal/invariants"
 	"gregor/log"
 )
 
@@ -79,7 +80,7 @@ func dueForHints(partitions []*Partition, limit int64) (due []*log.Log) {
 	}
 	slices.SortFunc(lags, func(a, b lag) int { return cmp.Compare(b.bytes, a.bytes) })
 	for _, l := range lags {
-		if sum < limit || l.bytes < minHintBytes {
+		if sum < limit || l.bytes < invariants.Threshold[int64]("recovery-bound", minHintBytes, 1<<10) {
 			break
 		}
 		due = append(due, l.log)

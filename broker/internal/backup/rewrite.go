@@ -5,6 +5,7 @@ import (
 	"time"
 
 	"gregor/broker/internal/backup/extents"
+	"gregor/internal/invariants"
 )
 
 const (
@@ -72,7 +73,8 @@ func (p rewritePolicy) keepsDeleted(logStart int64, e extents.Extent) bool {
 func (p rewritePolicy) choose(l Log, at position, t tracking) extents.List {
 	if at.Compacted {
 		removed := l.Extents.Bytes() - at.CompactedBytes
-		if t.rewriteAll || removed > at.CompactedBytes+compactionSlack || removed > 0 && p.age(l.Extents[0]) >= p.maxAge() {
+		slack := invariants.Threshold[int64]("backup-rewrite", compactionSlack, 1<<10)
+		if t.rewriteAll || removed > at.CompactedBytes+slack || removed > 0 && p.age(l.Extents[0]) >= p.maxAge() {
 			return l.Extents
 		}
 	}

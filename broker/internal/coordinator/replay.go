@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"gregor/broker/internal/replication/replica"
+	"gregor/internal/invariants"
 	"gregor/log"
 	"gregor/log/batch"
 )
@@ -82,7 +83,7 @@ type replayer struct {
 
 // replayChunk replays the batches of one read, and returns the offset to continue from.
 func (r *replayer) replayChunk(p *replica.Partition, from int64) (int64, error) {
-	slice, err := p.Log.Read(from, loadChunk, log.ToLogEnd, true)
+	slice, err := p.Log.Read(from, invariants.Threshold("coordinator-load", loadChunk, 256), log.ToLogEnd, true)
 	if err != nil || slice.Size == 0 {
 		return from, err
 	}

@@ -9,6 +9,7 @@ import (
 	"strconv"
 
 	"gregor/internal/files/atomicfile"
+	"gregor/internal/invariants"
 	"gregor/log/vfs"
 )
 
@@ -134,7 +135,7 @@ func (m *Manifest) Commit(durably bool) (err error) {
 		return nil
 	}
 	m.number++
-	if m.size == 0 || m.size > 2*m.firstSize+minGrowth {
+	if m.size == 0 || m.size > 2*m.firstSize+invariants.Threshold("manifest-rewrite", minGrowth, 256) {
 		durably, err = true, m.rewrite()
 	} else if err = m.appendChanges(durably); errors.Is(err, fs.ErrNotExist) {
 		durably, err = true, m.rewrite()

@@ -3,6 +3,8 @@ package extents
 import (
 	"slices"
 	"sort"
+
+	"gregor/internal/invariants"
 )
 
 const (
@@ -87,9 +89,9 @@ func (l List) NextMerge() List {
 	for i, e := range l {
 		bytes += int64(e.Size)
 		switch {
-		case e.Size >= mergedBytes:
+		case int64(e.Size) >= mergedSize():
 			first, bytes = i+1, 0
-		case bytes >= mergedBytes:
+		case bytes >= mergedSize():
 			return l[first : i+1]
 		}
 	}
@@ -124,7 +126,7 @@ func (l List) NextMatching(match func(Extent) bool) List {
 		return nil
 	}
 	last, bytes := first, int64(0)
-	for i := first; i < len(l) && bytes < mergedBytes; i++ {
+	for i := first; i < len(l) && bytes < mergedSize(); i++ {
 		bytes += int64(l[i].Size)
 		if match(l[i]) {
 			last = i
@@ -132,3 +134,5 @@ func (l List) NextMatching(match func(Extent) bool) List {
 	}
 	return l[first : last+1]
 }
+
+func mergedSize() int64 { return invariants.Threshold[int64]("backup-merge", mergedBytes, 8<<10) }

@@ -5,6 +5,7 @@ import (
 	"fmt"
 
 	"gregor/broker/group"
+	"gregor/internal/invariants"
 )
 
 // The log cleaner compacts __consumer_offsets like any topic, but not its active segment of up to 100 MiB, which every
@@ -25,7 +26,7 @@ const (
 )
 
 func (p *shard) requestCompaction() {
-	if p.foreign.Load() || p.grown.Load() < compactMin || !p.compacting.CompareAndSwap(false, true) {
+	if p.foreign.Load() || p.grown.Load() < minCompacted() || !p.compacting.CompareAndSwap(false, true) {
 		return
 	}
 	// Each shard has its own goroutine, because the wait for a partition's followers can be long.
@@ -55,7 +56,7 @@ func (p *shard) compact(ctx context.Context) error {
 		return err
 	}
 	p.grown.Store(size)
-	p.compactAt.Store(max(compactMin, compactRatio*size))
+	p.compactAt.Store(max(minCompacted(), compactRatio*size))
 	return nil
 }
 
@@ -85,10 +86,13 @@ func (p *shard) rewrite(s *slot) (size int64, err error) {
 	}
 	for r := range s.Machine().snapshot {
 		records = append(records, r)
-		if pending += len(r.Key) + len(r.Value); pending >= compactBatch {
+		pending += len(r.Key) + len(r.Value)
+		if pending >= invariants.Threshold("group-compaction", compactBatch, 256) {
 			flush()
 		}
 	}
 	flush()
 	return size, err
 }
+
+func minCompacted() int64 { return invariants.Threshold[int64]("group-compaction", compactMin, 2<<10) }

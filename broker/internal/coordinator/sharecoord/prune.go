@@ -6,6 +6,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 
 	"gregor/broker/internal/coordinator/sharecoord/sharestate"
+	"gregor/internal/invariants"
 )
 
 // When a partition has grown well beyond its live state, every share-partition in it is written as a snapshot, and
@@ -30,7 +31,7 @@ func (p *shard) grow(bytes int64) {
 		defer p.pruning.Store(false)
 		p.SupervisePrune(ctx, p.prune)
 		// Also after a failure, so that the snapshots of one attempt do not set off the next.
-		p.pruneAt.Store(max(pruneMin, pruneRatio*p.size.Load()))
+		p.pruneAt.Store(max(minPruned(), pruneRatio*p.size.Load()))
 	})
 }
 
@@ -64,3 +65,5 @@ func (p *shard) prune(ctx context.Context) error {
 	p.size.Add(-obsolete)
 	return nil
 }
+
+func minPruned() int64 { return invariants.Threshold[int64]("share-state-pruning", pruneMin, 2<<10) }

@@ -33,7 +33,7 @@ type receiver func(sharestate.Reply)
 func (c *Coordinator) newShard(l *coordinator.Log) *shard {
 	p := &shard{c: c}
 	p.Shard = coordinator.NewShard(l, c.newMachine, p.apply)
-	p.pruneAt.Store(pruneMin)
+	p.pruneAt.Store(minPruned())
 	return p
 }
 

@@ -19,6 +19,7 @@ import (
 	"gregor/broker/internal/quorum/store"
 	"gregor/broker/internal/quorum/transport"
 	"gregor/broker/meta"
+	"gregor/internal/invariants"
 )
 
 const (
@@ -87,7 +88,8 @@ type Node struct {
 func Start(c Config) (*Node, error) {
 	c.ElectionTimeout = cmp.Or(c.ElectionTimeout, defaultElectionTimeout)
 	c.SessionTimeout = cmp.Or(c.SessionTimeout, defaultSessionTimeout)
-	c.SnapshotThreshold = cmp.Or(c.SnapshotThreshold, defaultSnapshotThreshold)
+	c.SnapshotThreshold = cmp.Or(c.SnapshotThreshold,
+		invariants.Threshold[uint64]("raft-snapshot", defaultSnapshotThreshold, 8))
 	c.Network = &paddedNetwork{Network: c.Network}
 	n := &Node{
 		config: c, identity: c.Store.Identity, incarnation: rand.Uint64(), machine: state.New(),

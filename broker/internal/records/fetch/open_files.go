@@ -1,5 +1,7 @@
 package fetch
 
+import "gregor/internal/invariants"
+
 // A slice keeps its file open until it is sent, so a response cannot have one for each of 100,000 partitions. Ending
 // the response when files are short would be enough, but every fetch takes time for all that have records, and a
 // consumer with a few records in each would need many of them. Small slices are therefore copied.
@@ -15,7 +17,8 @@ func (f *fetch) giveUpFile(p *partitionFetch) {
 	if size == 0 {
 		return
 	}
-	if p.converted == nil && size <= maxCopiedSlice && f.bytesCopied+size <= maxCopiedBytes {
+	isSmall := size <= invariants.Threshold("copied-fetch", maxCopiedSlice, 128)
+	if p.converted == nil && isSmall && f.bytesCopied+size <= maxCopiedBytes {
 		var err error
 		if p.copied, err = p.slice.Detach(); err == nil {
 			f.bytesCopied += size

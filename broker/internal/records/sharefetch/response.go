@@ -12,6 +12,7 @@ import (
 	"gregor/broker/internal/records/leaderhint"
 	"gregor/broker/internal/server/listeners"
 	"gregor/broker/quota"
+	"gregor/internal/invariants"
 	"gregor/internal/logapi/diskturn"
 	"gregor/wire"
 )
@@ -154,7 +155,7 @@ const (
 func (r *records) encode(out *wire.Payload) {
 	out.Buf = kbin.AppendUvarint(out.Buf, uint32(r.size)+1)
 	for i, e := range r.extents {
-		if e.size >= minLoaded {
+		if e.size >= invariants.Threshold("loaded-share-fetch", minLoaded, 256) {
 			r.disk.Load(diskturn.Consumers, r.slice.File, e.pos, int64(e.size), 0, time.Now().Add(loadTime))
 		}
 		section := wire.Section{Source: r.slice.File, Off: e.pos, Len: e.size}

@@ -8,6 +8,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"gregor/broker/internal/replication/replica"
+	"gregor/internal/invariants"
 	"gregor/log"
 )
 
@@ -36,9 +37,9 @@ func (p *partition) readOffset() int64 { return max(p.At.Offset, p.At.ReadOffset
 
 // mayFetchAhead reports whether a partition may join the session before its log is durable.
 func (f *fetcher) mayFetchAhead(p *partition) bool {
-	limit := maxUnsyncedBytes
+	limit := invariants.Threshold("fetch-ahead", maxUnsyncedBytes, 512)
 	if f.id.backlog {
-		limit = maxUnsyncedBacklog
+		limit = invariants.Threshold("fetch-ahead", maxUnsyncedBacklog, 2<<10)
 	}
 	switch {
 	case !f.gate.isOpen() || f.unsyncedBytes >= limit:

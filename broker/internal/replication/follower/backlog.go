@@ -1,6 +1,10 @@
 package follower
 
-import "time"
+import (
+	"time"
+
+	"gregor/internal/invariants"
+)
 
 // A partition that is far behind is copied by a backlog fetcher, which has a connection of its own. The partitions in
 // the ISR then never share a response with it, so both brokers can make it wait for their disks.
@@ -23,7 +27,8 @@ func (f *fetcher) belongsElsewhere(p *partition) bool {
 	if f.id.backlog {
 		return !behind
 	}
-	return behind && p.lastResponseBytes >= backlogBytes && time.Since(p.movedAt) > joinTime
+	isLarge := p.lastResponseBytes >= invariants.Threshold("follower-backlog", backlogBytes, 1<<10)
+	return behind && isLarge && time.Since(p.movedAt) > joinTime
 }
 
 // mayYield reports whether the records of a partition may wait for the disk. They must not if producers are rejected

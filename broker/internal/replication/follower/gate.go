@@ -1,6 +1,10 @@
 package follower
 
-import "time"
+import (
+	"time"
+
+	"gregor/internal/invariants"
+)
 
 const (
 	// largeResponse is the size of the records from which the cost of one more round does not matter.
@@ -16,7 +20,8 @@ const (
 // fetchingAheadPays reports whether it is worth fetching during a sync, which can cost an empty round for each one.
 // backlog says that the records of a response have reached the leader during the previous sync.
 func fetchingAheadPays(backlog bool, responseBytes int, syncTime time.Duration) bool {
-	return backlog && (responseBytes >= largeResponse || syncTime >= slowSync)
+	isLarge := responseBytes >= invariants.Threshold("follower-backlog", largeResponse, 256)
+	return backlog && (isLarge || syncTime >= slowSync)
 }
 
 // gate decides whether a fetcher fetches ahead. The first evidence of a backlog on a connection is always the leader's

@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"math"
 
+	"gregor/internal/invariants"
 	"gregor/log/batch"
 )
 
@@ -16,7 +17,8 @@ type limits struct {
 }
 
 func defaultLimits() limits {
-	return limits{minBytes: 512 << 10, maxBytes: 64 << 20, maxEntries: maxEntries}
+	minBytes := invariants.Threshold[int64]("key-index", 512<<10, 2<<10)
+	return limits{minBytes: minBytes, maxBytes: 64 << 20, maxEntries: maxEntries}
 }
 
 // builder makes chunks, and keeps its buffers from one to the next.

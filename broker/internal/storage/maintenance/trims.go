@@ -13,6 +13,7 @@ import (
 	"gregor/broker/internal/core/systemtopic"
 	"gregor/broker/internal/replication/replica"
 	"gregor/internal/files/spare"
+	"gregor/internal/invariants"
 	"gregor/internal/logapi/diskroom"
 	"gregor/internal/logapi/erasure"
 )
@@ -274,8 +275,9 @@ func (v *visit) examine() (needsCopy bool, err error) {
 		err := spare.Use(logDirOf(p), func() error { return p.Log.Eraser().Roll(s.Base) })
 		return urgent && err == nil, err
 	}
-	mayRepeat := !s.Rewritten || pays(s) || s.KeptBytes <= smallRemainder
-	v.again = urgent || s.Base == v.before.wasActive || (mayRepeat && s.KeptBytes <= maxRemainder)
+	mayRepeat := !s.Rewritten || pays(s) || s.KeptBytes <= invariants.Threshold[int64]("trim-remainder", smallRemainder, 256)
+	isCheap := s.KeptBytes <= invariants.Threshold[int64]("trim-remainder", maxRemainder, 16<<10)
+	v.again = urgent || s.Base == v.before.wasActive || (mayRepeat && isCheap)
 	return urgent || (v.again && v.worthCopying(s)), nil
 }
 

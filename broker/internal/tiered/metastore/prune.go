@@ -4,6 +4,7 @@ import (
 	"context"
 
 	"gregor/broker/internal/tiered/segments"
+	"gregor/internal/invariants"
 )
 
 // Kafka's records have no keys, so the topic cannot be compacted. Instead, when most of a partition is about segments
@@ -24,12 +25,12 @@ func (p *shard) pruneIfDue(end int64) {
 	if p.pruning || end < p.pruneAt {
 		return
 	}
-	p.pruneAt = end + pruneMin/4
+	p.pruneAt = end + minPruned()/4
 	live := len(p.entries)
 	for _, e := range p.entries {
 		live += e.latest.Len()
 	}
-	if end-p.Partition.Log.StartOffset() < max(pruneMin, pruneRatio*int64(live)) {
+	if end-p.Partition.Log.StartOffset() < max(minPruned(), pruneRatio*int64(live)) {
 		return
 	}
 	p.pruning = true
@@ -37,7 +38,7 @@ func (p *shard) pruneIfDue(end int64) {
 		p.SupervisePrune(ctx, p.prune)
 		p.mu.Lock()
 		defer p.mu.Unlock()
-		p.pruning, p.pruneAt = false, p.Partition.Log.EndOffset()+pruneMin/4
+		p.pruning, p.pruneAt = false, p.Partition.Log.EndOffset()+minPruned()/4
 	})
 }
 
@@ -73,3 +74,5 @@ func (p *shard) rewrite() (start int64, err error) {
 	}
 	return start, err
 }
+
+func minPruned() int64 { return invariants.Threshold[int64]("remote-metadata-pruning", pruneMin, 8) }
