@@ -29,6 +29,10 @@ type Checker struct {
 	names     map[topicID]string
 	compacted map[string]bool  // by the name in CreateTopics
 	separated map[int32]moment // since when
+	// hasTransactions says that a client has sent a transactional batch, and forgotTransactions that Forget has dropped
+	// to which partitions. Such a transaction may still be open.
+	hasTransactions, forgotTransactions bool
+
 	responses int
 	breaches  map[Rule]int
 	examples  map[Rule][]string
@@ -64,11 +68,12 @@ func New(logf func(format string, args ...any)) *Checker {
 }
 
 // Forget drops all that clients have been told, because the cluster has gone back to an earlier state. Responses to
-// requests that are in flight are not checked.
+// requests that are in flight are not checked. If there were transactions, any stable end may be held back from now on.
 func (c *Checker) Forget() {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	c.topics, c.names, c.forgotten = map[string]*topic{}, map[topicID]string{}, c.now
+	c.forgotTransactions = c.hasTransactions
 }
 
 // Separate declares that nodes may not hear from their cluster. A leader cannot know at once that it was replaced, so

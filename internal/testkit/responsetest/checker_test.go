@@ -213,6 +213,17 @@ func TestEnds(t *testing.T) {
 		{"stable below a transaction", legal, func(s *script) { s.write(entry{offset: 4, producer: 7}); s.stableEnd(4) }},
 		{"below a write with acks=1", legal, func(s *script) { s.produce(1, entry{offset: 4}, 0); s.end(4) }},
 		{"goes back", EndNeverFalls, func(s *script) { s.end(5); s.elect(1, 1); s.end(4) }},
+		{"stable below a forgotten transaction", legal, func(s *script) {
+			s.write(entry{offset: 4, producer: 7})
+			s.Forget()
+			s.write(entry{offset: 5})
+			s.stableEnd(4)
+		}},
+		{"stable below a write after Forget", EndCoversWrites, func(s *script) {
+			s.Forget()
+			s.write(entry{offset: 5})
+			s.stableEnd(4)
+		}},
 		{"stable goes back", EndNeverFalls, func(s *script) { s.stableEnd(5); s.stableEnd(4) }},
 		{"below that of a fetch", EndNeverFalls, func(s *script) { s.fetch(read{from: 5, end: 5}); s.end(4) }},
 		{"below the start", EndNeverFalls, func(s *script) { s.start(5); s.end(4) }},

@@ -61,7 +61,7 @@ func (c *Checker) checkEnd(l listed) {
 	if l.isolation == readCommitted {
 		name = "stable end"
 	}
-	heldBack := l.isolation == readCommitted && p.transactional
+	heldBack := l.isolation == readCommitted && (p.transactional || c.forgotTransactions)
 	written, before := p.acknowledged.before(l.horizon.tick), p.ends[l.isolation].before(l.horizon.tick)
 	switch {
 	case l.offset < written && !heldBack:
@@ -69,7 +69,7 @@ func (c *Checker) checkEnd(l listed) {
 			l.describe(p, "the %s is %d, but writes up to %d were acknowledged", name, l.offset, written))
 	case l.offset < max(before, 0):
 		example := l.describe(p, "the %s is %d, but has been %d", name, l.offset, before)
-		if heldBack && p.trimmed && l.offset > 0 {
+		if heldBack && (p.trimmed || c.forgotTransactions) && l.offset > 0 {
 			// A transaction whose beginning is deleted holds the stable end at the log start, but only on the replicas
 			// that have seen it. An earlier leader may have copied the log later.
 			c.noteAbsence(l.exchange, p, l.offset-1, EndNeverFalls, example)

@@ -43,6 +43,7 @@ func (c *Checker) noteWrites(x *exchange, req *kmsg.ProduceRequest) {
 			}
 			p := c.partition(x, t.Topic, t.TopicID, sent.Partition)
 			p.transactional = p.transactional || header.Transactional()
+			c.hasTransactions = c.hasTransactions || header.Transactional()
 			if p.compacted {
 				p.noteKeys(header, sent.Records)
 			}
