@@ -88,6 +88,9 @@ type process struct {
 	writing chan struct{} // full while somebody writes, or wants no writes
 	rush    chan struct{}
 	hanging atomic.Pointer[hang]
+
+	// alreadyRead has what the checks have found in each partition. It belongs to the check that has the turn to write.
+	alreadyRead map[string][]*kgo.Record
 }
 
 // hang makes the members of a group hang.

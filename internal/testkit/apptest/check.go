@@ -72,19 +72,25 @@ func invariants() []invariant {
 type check struct {
 	*process
 	logs map[string][]*kgo.Record // of the topics that sales are written to
+	// onlyNew says that what earlier checks have read is not read again.
+	onlyNew bool
 }
 
 // Check pauses the sales, and waits until the running application has caught up and every invariant holds. Its error
 // wraps the first violation. The pause shows a consumer that only new records would wake.
-func (a *App) Check(ctx context.Context) error { return a.verify(ctx, invariants()) }
+func (a *App) Check(ctx context.Context) error { return a.verify(ctx, invariants(), false) }
+
+// CheckNew is Check, but reads only the records that are new since the last check. A run should end with Check.
+func (a *App) CheckNew(ctx context.Context) error { return a.verify(ctx, invariants(), true) }
 
 // CheckWork is Check for a cluster with broken nodes, of which health has a right to complain.
 func (a *App) CheckWork(ctx context.Context) error {
-	return a.verify(ctx, slices.DeleteFunc(invariants(), func(i invariant) bool { return i.violation == ErrFalseAlarm }))
+	ofWork := slices.DeleteFunc(invariants(), func(i invariant) bool { return i.violation == ErrFalseAlarm })
+	return a.verify(ctx, ofWork, false)
 }
 
-func (a *App) verify(ctx context.Context, required []invariant) error {
-	c := &check{process: a.running, logs: map[string][]*kgo.Record{}}
+func (a *App) verify(ctx context.Context, required []invariant, onlyNew bool) error {
+	c := &check{process: a.running, logs: map[string][]*kgo.Record{}, onlyNew: onlyNew}
 	if err := a.retry(ctx, c.takeTurn); err != nil {
 		return fmt.Errorf("%w: a write is still in flight: %w", ErrWrites, err)
 	}

@@ -132,17 +132,28 @@ func (p *process) poll(name string, client *kgo.Client) []*kgo.Record {
 }
 
 // read returns the committed records and the markers of a topic, one partition after the other.
-func (p *process) read(ctx context.Context, topic string) (records []*kgo.Record, err error) {
-	described, err := describe(ctx, p.operator, topic)
+func (c *check) read(ctx context.Context, topic string) (records []*kgo.Record, err error) {
+	described, err := describe(ctx, c.operator, topic)
 	if err != nil {
 		return nil, err
 	}
+	if c.alreadyRead == nil {
+		c.alreadyRead = map[string][]*kgo.Record{}
+	}
 	for _, partition := range described {
-		more, err := readPartition(ctx, p.operator.Broker(int(partition.Leader)), topic, partition.Partition, 0)
-		if err != nil {
-			return nil, fmt.Errorf("reading %s-%d: %w", topic, partition.Partition, err)
+		name := fmt.Sprint(topic, "-", partition.Partition)
+		var known []*kgo.Record
+		var from int64
+		// Compaction changes the old records of the table, and keeps them few.
+		if earlier := c.alreadyRead[name]; c.onlyNew && topic != Table && len(earlier) > 0 {
+			known, from = earlier, earlier[len(earlier)-1].Offset+1
 		}
-		records = append(records, more...)
+		more, err := readPartition(ctx, c.operator.Broker(int(partition.Leader)), topic, partition.Partition, from)
+		if err != nil {
+			return nil, fmt.Errorf("reading %s: %w", name, err)
+		}
+		c.alreadyRead[name] = append(known, more...)
+		records = append(records, c.alreadyRead[name]...)
 	}
 	return records, nil
 }
