@@ -59,6 +59,8 @@ func (w *watermarks) mayDelete(since time.Time) bool {
 type allowances struct {
 	watermarks                 *watermarks
 	deleted, compacted, tiered bool
+	// clockError is how much too early a record may expire, by a clock that is not wrong enough to be outvoted.
+	clockError time.Duration
 
 	mu             sync.Mutex
 	retention      time.Duration
@@ -115,7 +117,7 @@ func (a *allowances) note(key, value string) {
 // deletes reports whether retention or a full disk may have deleted a record, given what was appended from it on.
 func (a *allowances) deletes(sent time.Time, bytesSince int64) bool {
 	a.mu.Lock()
-	expired := time.Since(sent.Truncate(time.Millisecond)) >= a.retention || bytesSince >= a.retentionBytes
+	expired := time.Since(sent.Truncate(time.Millisecond))+a.clockError >= a.retention || bytesSince >= a.retentionBytes
 	a.mu.Unlock()
 	spared := a.compacted || a.tiered
 	return (a.deleted && expired) || (!spared && a.watermarks.mayDelete(sent))

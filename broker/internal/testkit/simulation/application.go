@@ -22,25 +22,19 @@ const (
 func (w *world) applicationOptions() apptest.Options {
 	return apptest.Options{
 		Seed: w.options.Seed, Pace: maxPause / 2, Batch: 1, MoveTime: 30 * time.Second, Timeout: 90 * time.Second,
-		Tiered: true, Dial: w.dialForTransactions, Logf: w.journal.printf,
+		Tiered: true, Dial: w.dial, Logf: w.journal.printf,
 	}
 }
 
 // dial connects from the machine of the clients, which needs no name server.
 func (w *world) dial(ctx context.Context, network, address string) (net.Conn, error) {
-	return w.dialWith(ctx, w.dialNode, network, address)
-}
-
-type dialFunc func(ctx context.Context, network, address string) (net.Conn, error)
-
-func (w *world) dialWith(ctx context.Context, dial dialFunc, network, address string) (net.Conn, error) {
 	host, port, err := net.SplitHostPort(address)
 	if err != nil {
 		return nil, err
 	}
 	ctx, cancel := context.WithTimeout(ctx, dialTimeout)
 	defer cancel()
-	return dial(ctx, network, net.JoinHostPort(w.network.Address(host).String(), port))
+	return w.dialNode(ctx, network, net.JoinHostPort(w.network.Address(host).String(), port))
 }
 
 // applicationSettings returns what a node needs for the application.
@@ -76,11 +70,17 @@ func (r *run) startApplication() {
 }
 
 // checkApplication fails the run if an invariant is broken, and adds whether the cluster has said so.
-func (w *world) checkApplication() {
+func (w *world) checkApplication() { w.checkApplicationIn(everything) }
+
+func (w *world) checkApplicationIn(s scope) {
 	if w.app == nil || w.ctx.Err() != nil {
 		return
 	}
-	violation := w.app.Check(w.ctx)
+	check := w.app.CheckNew
+	if s == everything {
+		check = w.app.Check
+	}
+	violation := check(w.ctx)
 	if violation == nil {
 		return
 	}

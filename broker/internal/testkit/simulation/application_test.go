@@ -40,7 +40,8 @@ func TestApplicationSurvivesFaultsOfASingleBroker(t *testing.T) {
 				for _, f := range r.schedule(names) {
 					r.survive(f)
 				}
-			}), Options{Seed: seed})
+				r.checkApplication()
+			}), Options{Seed: seed, MaxFaults: *maxFaults})
 			if result.Violation != nil {
 				report(t, seed, result)
 			}

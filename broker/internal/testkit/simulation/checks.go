@@ -68,30 +68,44 @@ func (r *run) checkNode(n *node) error {
 	return nil
 }
 
-// checkServed reads every partition from its beginning, as a consumer does.
-func (r *run) checkServed() {
+// scope is how much a check reads.
+type scope bool
+
+const (
+	// whatIsNew leaves out what the last pass has read, which would make a run's cost grow with the square of its length.
+	whatIsNew scope = false
+	// everything is for the end of a run, and for faults that damage old records.
+	everything scope = true
+)
+
+// checkServed reads every partition as a consumer does.
+func (r *run) checkServed(s scope) {
 	for _, p := range r.partitions() {
 		acked := p.acknowledged()
-		r.await(ErrRecords, fmt.Sprint("reading all of ", p), r.availability.patience(), func() error {
-			log, err := r.consume(p)
+		if s == everything {
+			p.served = 0
+		}
+		r.await(ErrRecords, fmt.Sprint("reading ", p), r.availability.patience(), func() error {
+			log, err := r.consume(p, p.offsetAfter(p.served))
 			if err != nil {
 				return err
 			}
-			if err := p.verify(log, 0); err != nil {
+			if err := p.verify(log, p.served, 0); err != nil {
 				r.failf("%w: a consumer finds that %w", ErrRecords, err)
 			}
-			return p.verify(log, acked) // the high watermark of a new leader may lag for a moment
+			return p.verify(log, p.served, acked) // the high watermark of a new leader may lag for a moment
 		})
+		p.served = acked
 	}
 }
 
-// consume returns the batches of a partition up to its high watermark.
-func (r *run) consume(p *partition) (log []byte, err error) {
+// consume returns the batches of a partition from an offset up to its high watermark.
+func (r *run) consume(p *partition, offset int64) (log []byte, err error) {
 	leader, err := r.admin.findLeader(r.ctx, p)
 	if err != nil {
 		return nil, err
 	}
-	for offset := int64(0); ; {
+	for {
 		req := kafkatest.FetchRequest(p.topic, p.index, offset, 0)
 		resp, err := ask[*kmsg.FetchResponse](r.ctx, r.admin, leader, shortTimeout, req)
 		if err != nil {
@@ -137,8 +151,14 @@ func (n *node) segments(p *partition) (names []string, err error) {
 }
 
 // read returns what the disk holds of a replica, without the help of the broker.
-func (n *node) read(p *partition) (log []byte, err error) {
+func (n *node) read(p *partition) ([]byte, error) { return n.readFrom(p, 0) }
+
+// readFrom is read without the batches that end below an offset.
+func (n *node) readFrom(p *partition, offset int64) (log []byte, err error) {
 	names, err := n.segments(p)
+	for len(names) > 1 && offset > 0 && filepath.Base(names[1]) <= fmt.Sprintf("%020d.log", offset) {
+		names = names[1:]
+	}
 	for _, name := range names {
 		content, err := vfs.ReadFile(n.disk.stored, name, math.MaxInt32)
 		if err != nil {
@@ -146,12 +166,22 @@ func (n *node) read(p *partition) (log []byte, err error) {
 		}
 		log = append(log, content...)
 	}
+	for offset > 0 {
+		header, invalid := batch.ReadHeader(log)
+		if invalid != nil || header.LastOffset() >= offset || header.Size() > len(log) {
+			break
+		}
+		log = log[header.Size():]
+	}
 	return log, err
 }
 
 // checkStored compares the replicas of a partition with what was sent, and with each other, leader epochs included.
-func (r *run) checkStored(p *partition) error {
+func (r *run) checkStored(p *partition, s scope) error {
 	acked := p.acknowledged()
+	if s == everything {
+		p.stored = 0
+	}
 	m, err := r.admin.metadata(r.ctx, r.admin.anyNode())
 	if err != nil {
 		return err
@@ -162,9 +192,9 @@ func (r *run) checkStored(p *partition) error {
 		if !slices.Contains(replicas, n.id) {
 			continue
 		}
-		log, err := n.read(p)
+		log, err := n.readFrom(p, p.offsetAfter(p.stored))
 		if err == nil {
-			err = p.verify(log, acked)
+			err = p.verify(log, p.stored, acked)
 		}
 		if err != nil {
 			return fmt.Errorf("on the disk of %s: %v", n.name(), err)
@@ -176,6 +206,7 @@ func (r *run) checkStored(p *partition) error {
 			return fmt.Errorf("%s on %s has other leader epochs than another of the replicas %v", p, n.name(), replicas)
 		}
 	}
+	p.stored = acked
 	return nil
 }
 
@@ -207,10 +238,10 @@ func (r *run) checkNoLeftovers() error {
 }
 
 // awaitStored waits until the disks hold the correct replicas, and no others.
-func (r *run) awaitStored() {
+func (r *run) awaitStored(s scope) {
 	for _, p := range r.partitions() {
-		r.await(ErrNotRepaired, "making the replicas equal", recoveryTime, func() error { return r.checkStored(p) })
+		r.await(ErrNotRepaired, "making the replicas equal", recoveryTime, func() error { return r.checkStored(p, s) })
 	}
-	r.await(ErrNotRepaired, "making the replicas agree", recoveryTime, r.checkReplicasAgree)
+	r.await(ErrNotRepaired, "making the replicas agree", recoveryTime, func() error { return r.checkReplicasAgree(s) })
 	r.await(ErrNotRepaired, "deleting old replicas", recoveryTime, r.checkNoLeftovers)
 }

@@ -17,21 +17,66 @@ import (
 // records only if power cuts and an election line up, so the requests themselves are checked.
 var ErrUnsyncedClaim = errors.New("unsynced records confirmed")
 
-// watchedHost is the network of a broker whose fetch requests are checked.
+// watchedHost is the network of a broker whose fetch requests are checked, and whose process can be paused.
 type watchedHost struct {
 	*simnet.Host
 	run     *run
 	node    *node
 	process *process
+	paused  *gate
 }
 
 // DialContext implements network.Network.
 func (h *watchedHost) DialContext(ctx context.Context, network, address string) (net.Conn, error) {
+	h.paused.pass()
 	conn, err := h.Host.DialContext(ctx, network, address)
 	if err != nil {
 		return nil, err
 	}
-	return &watchedConn{Conn: conn, host: h}, nil
+	return &watchedConn{Conn: pausingConn{conn, h.paused}, host: h}, nil
+}
+
+// Listen implements network.Network.
+func (h *watchedHost) Listen(ctx context.Context, network, address string) (net.Listener, error) {
+	l, err := h.Host.Listen(ctx, network, address)
+	if err != nil {
+		return nil, err
+	}
+	return pausingListener{l, h.paused}, nil
+}
+
+type pausingListener struct {
+	net.Listener
+	paused *gate
+}
+
+func (l pausingListener) Accept() (net.Conn, error) {
+	conn, err := l.Listener.Accept()
+	if err != nil {
+		return nil, err
+	}
+	return pausingConn{conn, l.paused}, nil
+}
+
+// pausingConn lets nothing in or out while its process is paused.
+type pausingConn struct {
+	net.Conn
+	paused *gate
+}
+
+func (c pausingConn) Read(p []byte) (int, error) {
+	defer c.paused.pass()
+	return c.Conn.Read(p)
+}
+
+func (c pausingConn) Write(p []byte) (int, error) {
+	c.paused.pass()
+	return c.Conn.Write(p)
+}
+
+func (c pausingConn) Close() error {
+	c.paused.pass()
+	return c.Conn.Close()
 }
 
 type watchedConn struct {

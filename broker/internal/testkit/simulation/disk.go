@@ -26,6 +26,9 @@ type disk struct {
 	// refused says that a call may have failed, and broken that one has failed with an I/O error.
 	refused, broken atomic.Bool
 	fuse            fuse
+	raft            raftDisk
+	// paused is shut while the process is stopped.
+	paused gate
 
 	logDirs []string
 	space   *space
@@ -51,6 +54,7 @@ func (r *run) newDiskOf(n *node, stored *crashfs.FS) *disk {
 		d.Add(faultfs.Rule{Match: d.overflows, Err: syscall.ENOSPC})
 	}
 	d.Observe(func(op faultfs.Op) {
+		d.paused.pass()
 		switch {
 		case isSync(op):
 			time.Sleep(d.syncTime())

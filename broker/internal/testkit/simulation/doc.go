@@ -10,7 +10,8 @@
 //
 // To add a fault, write a function in faults.go and list it in allFaults. It should draw the same number of random
 // values whatever the cluster does, so that the faults after it stay the same. For RunDrawn, list it in
-// overlappingFaults, or an action in actions. Whatever may delete or lose records must note that in allowances first.
+// overlappingFaults with the causes of its warnings, or an action in actions.
+// Whatever may delete or lose records must note that in allowances first.
 // Any change of these lists changes what each seed draws, so check the fixed seeds of TestDrawnSetups again.
 //
 // The goroutine that calls Run injects the faults and does the checks. Each partition has a producer, each starting

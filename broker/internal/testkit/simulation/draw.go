@@ -28,6 +28,9 @@ const (
 	wholeApplication workload = "application"
 )
 
+// maxHold is the longest time for which a fault lasts.
+const maxHold = 30 * time.Second
+
 // draw is all that a seed of RunDrawn chooses before its cluster starts.
 type draw struct {
 	nodes   int
@@ -37,8 +40,11 @@ type draw struct {
 	diskSize int64
 	// fillPercent is how full the writers make the fullest disk before the first round.
 	fillPercent     int64
-	socketBuffer    int // 0 is no limit
+	socketBuffer    int  // 0 is no limit
+	ownRaftDisk     bool // faults of the logs' disks do not reach raft
 	backup, tiering bool
+	// small has the names of the thresholds that are lowered.
+	small           []string
 	settings        map[string]string
 	topics          []topicDraw
 	workloads       []workload
@@ -59,6 +65,8 @@ type topicDraw struct {
 // round is a series of steps, after which all faults end and the cluster is checked.
 type round struct {
 	steps []step
+	// focus, unless it is 0, chooses one partition that all steps are about. Otherwise they seldom meet.
+	focus uint64
 	// rest is the time without faults that follows.
 	rest time.Duration
 }
@@ -70,6 +78,8 @@ type step struct {
 	// Either fault or action is set.
 	fault, action string
 	hold          time.Duration
+	// relieves says that the earlier faults end as this one begins, so that their nodes have no time to catch up.
+	relieves bool
 	// seed chooses the details. They depend on the state of the cluster, and must not shift those of later steps.
 	seed uint64
 }
@@ -91,17 +101,25 @@ func someOf[T any](random *rand.Rand, low, high int, choices []T) (chosen []T) {
 	return chosen
 }
 
-// newDraw draws a run. If faults is not nil, it has those kinds of fault.
+// newDraw draws a run. If faults is not nil, it has those kinds of fault, and a setup in which they are possible.
 func newDraw(seed uint64, faults []string) *draw {
 	random := rand.New(rand.NewPCG(seed, 2))
 	d := &draw{}
 	d.drawWorkloads(random)
-	d.drawSetup(random)
+	isImpossible := func(name string) bool {
+		needs := faultNamed(name).needs
+		return needs != nil && !needs(d)
+	}
+	for d.drawSetup(random); slices.ContainsFunc(faults, isImpossible); d.drawSetup(random) {
+		*d = draw{workloads: d.workloads}
+	}
+	d.drawFaults(random, faults)
 	d.drawBrokerSettings(random)
+	d.drawThresholds(random)
 	for i := range 2 + random.IntN(2) {
 		d.topics = append(d.topics, d.drawTopic(random, string(rune('a'+i))))
 	}
-	d.drawRounds(random, faults)
+	d.drawRounds(random)
 	return d
 }
 
@@ -122,6 +140,7 @@ func (d *draw) drawSetup(random *rand.Rand) {
 	}
 	d.logDirs = oneOf(random, 1, 1, 2)
 	d.socketBuffer = oneOf(random, 0, 0, 8<<10, 64<<10)
+	d.ownRaftDisk = random.IntN(2) == 0
 	d.backup = random.IntN(4) == 0
 	d.tiering = random.IntN(5) == 0 || d.has(transactions) || d.has(wholeApplication)
 	// The application's invariants require that its writes are accepted and its records kept.
@@ -142,7 +161,7 @@ func (d *draw) drawTopic(random *rand.Rand, name string) topicDraw {
 	return t
 }
 
-func (d *draw) drawRounds(random *rand.Rand, faults []string) {
+func (d *draw) drawFaults(random *rand.Rand, faults []string) {
 	var possible []string
 	for _, f := range overlappingFaults() {
 		if f.needs == nil || f.needs(d) {
@@ -153,7 +172,15 @@ func (d *draw) drawRounds(random *rand.Rand, faults []string) {
 	if faults != nil {
 		d.faults = faults
 	}
-	possible = nil
+}
+
+// destroys reports whether one of the faults takes data from a node for good.
+func (d *draw) destroys() bool {
+	return slices.ContainsFunc(d.faults, func(name string) bool { return faultNamed(name).destroys })
+}
+
+func (d *draw) drawRounds(random *rand.Rand) {
+	var possible []string
 	for _, a := range actions() {
 		if a.needs == nil || a.needs(d) {
 			possible = append(possible, a.name)
@@ -173,16 +200,35 @@ func (d *draw) drawRound(random *rand.Rand) round {
 		return time.Duration(random.Int64N(int64(limit))).Round(time.Millisecond)
 	}
 	r := round{rest: upTo(2, 10, 70)}
-	faultPercent := oneOf(random, 0, 50, 70, 90)
+	if random.IntN(3) > 0 {
+		r.focus = random.Uint64()
+	}
+	faultPercent := oneOf(random, 0, 30, 50, 50, 70, 90)
+	// In a rolling round each fault lasts until the next begins, as when nodes are patched one by one in a hurry.
+	rolling := random.IntN(2) == 0
+	// A busy operator acts during every fault.
+	busy := random.IntN(2) == 0
+	faults, last := d.faults, -1
 	for range 1 + random.IntN(9) {
 		s := step{after: upTo(1, 5, 12), seed: random.Uint64()}
-		if random.IntN(100) < faultPercent {
-			s.fault = pick(random, d.faults)
-			s.hold = upTo(2, 10, 20, 30)
-		} else {
+		if random.IntN(100) >= faultPercent || len(faults) == 0 {
 			s.action = pick(random, d.actions)
+			r.steps = append(r.steps, s)
+			continue
 		}
+		s.fault, s.hold, s.relieves = pick(random, faults), upTo(2, 10, 20, 30), rolling
+		if rolling && last >= 0 {
+			r.steps[last].hold = maxHold
+		}
+		last = len(r.steps)
 		r.steps = append(r.steps, s)
+		if busy {
+			for _, action := range someOf(random, 1, len(d.actions), d.actions) {
+				r.steps = append(r.steps, step{after: upTo(1, 5), action: action, seed: random.Uint64()})
+			}
+		}
+		// Only the first fault of a round finds the cluster whole, with another copy of all that it may destroy.
+		faults = slices.DeleteFunc(slices.Clone(faults), func(name string) bool { return faultNamed(name).destroys })
 	}
 	return r
 }
@@ -197,6 +243,7 @@ func (d *draw) describe() []string {
 		fmt.Sprintf("nodes: %d, racks: %q, log directories: %d, %s, socket buffers: %d, backup: %t, tiering: %t",
 			d.nodes, d.racks, d.logDirs, disks, d.socketBuffer, d.backup, d.tiering),
 		"broker settings: " + formatSettings(d.settings),
+		fmt.Sprintf("small thresholds: %q, raft has its own disk: %t", d.small, d.ownRaftDisk),
 	}
 	for _, t := range d.topics {
 		lines = append(lines, fmt.Sprintf("topic %s: partitions: %d, replicas: %d, keys: %d, %s",

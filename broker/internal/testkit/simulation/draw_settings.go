@@ -58,6 +58,28 @@ func compacts(d *draw) bool { return d.has(compaction) }
 
 func hasQueue(d *draw) bool { return d.has(queue) }
 
+// needsNoRepair and keepsItsNodes are for the keys that switch off the remedy for a fault.
+func needsNoRepair(d *draw) bool { return !d.destroys() }
+
+func keepsItsNodes(d *draw) bool { return isCluster(d) && !slices.Contains(d.faults, lostNode) }
+
+// thresholds returns the names that the broker passes to invariants.Threshold.
+func thresholds() []string {
+	return strings.Fields(`backup-merge backup-rewrite bulk-append coordinator-load copied-fetch fetch-ahead
+		follower-backlog full-sync group-compaction key-index large-sync loaded-share-fetch manifest-rewrite
+		producer-snapshot raft-snapshot recovery-bound remote-metadata-pruning share-state-pruning small-segment
+		trim-remainder`)
+}
+
+func (d *draw) drawThresholds(random *rand.Rand) {
+	percent := oneOf(random, 0, 20, 50, always)
+	for _, name := range thresholds() {
+		if random.IntN(100) < percent {
+			d.small = append(d.small, name)
+		}
+	}
+}
+
 func brokerKeys() []drawnKey {
 	return []drawnKey{
 		// With their defaults, these would hardly act within a run.
@@ -76,8 +98,8 @@ func brokerKeys() []drawnKey {
 		{"gregor.disk.write.stop.free.bytes", seldom, "-1 65536", (*draw).isTight},
 		{"gregor.disk.stall.timeout.ms", seldom, "2000 5000", nil},
 		{"gregor.commit.log.bytes", often, "0 1048576 4194304", nil},
-		{"gregor.scrub.interval.ms", seldom, "10000 86400000", nil},
-		{"gregor.scrub.bytes.per.second", seldom, "0 65536", nil},
+		{"gregor.scrub.interval.ms", seldom, "10000 86400000", needsNoRepair},
+		{"gregor.scrub.bytes.per.second", seldom, "0 65536", needsNoRepair},
 		{"log.initial.task.delay.ms", seldom, "0 5000", nil},
 		{"log.flush.offset.checkpoint.interval.ms", seldom, "1000 3600000", nil},
 		{"num.recovery.threads.per.data.dir", seldom, "1 8", nil},
@@ -105,7 +127,7 @@ func brokerKeys() []drawnKey {
 		{"auto.leader.rebalance.enable", seldom, "false", isCluster},
 		{"leader.imbalance.check.interval.seconds", often, "1 20", isCluster},
 		{"leader.imbalance.per.broker.percentage", seldom, "0 50", isCluster},
-		{"gregor.auto.replace.after.ms", seldom, "-1 10000", isCluster},
+		{"gregor.auto.replace.after.ms", seldom, "-1 10000", keepsItsNodes},
 		{"gregor.auto.balance.enable", seldom, "true", isCluster},
 		{"gregor.auto.move.max.partitions", seldom, "1", isCluster},
 		{"gregor.auto.move.rate", seldom, "1048576", isCluster},

@@ -3,9 +3,12 @@
 package simulation
 
 import (
+	"io/fs"
 	"maps"
+	"os"
 	"path"
 	"reflect"
+	"regexp"
 	"slices"
 	"strings"
 	"testing"
@@ -140,6 +143,30 @@ func TestSeedsDrawEveryFaultActionAndKey(t *testing.T) {
 	}
 	if len(missing) > 0 {
 		t.Errorf("no seed draws %q", slices.Sorted(maps.Keys(missing)))
+	}
+}
+
+func TestAllThresholdsAreListed(t *testing.T) {
+	call := regexp.MustCompile(`invariants\.Threshold(?:\[\w+\])?\("([^"]*)"`)
+	names := map[string]bool{}
+	module := os.DirFS("../../../..")
+	for _, top := range []string{"broker", "internal", "log", "wire"} {
+		err := fs.WalkDir(module, top, func(name string, _ fs.DirEntry, err error) error {
+			if err != nil || path.Ext(name) != ".go" || strings.HasSuffix(name, "_test.go") {
+				return err
+			}
+			source, err := fs.ReadFile(module, name)
+			for _, match := range call.FindAllSubmatch(source, -1) {
+				names[string(match[1])] = true
+			}
+			return err
+		})
+		if err != nil {
+			t.Fatal(err)
+		}
+	}
+	if used := slices.Sorted(maps.Keys(names)); !slices.Equal(used, thresholds()) {
+		t.Errorf("the broker has the thresholds %q, but the function thresholds lists %q", used, thresholds())
 	}
 }
 

@@ -5,10 +5,13 @@ import (
 	"fmt"
 	"maps"
 	"math/rand/v2"
-	"slices"
+	"os"
+	"strings"
 	"sync"
 	"sync/atomic"
 	"time"
+
+	"gregor/internal/invariants"
 )
 
 const (
@@ -33,16 +36,26 @@ type drawnRun struct {
 	// These are about the present round.
 	stepsInRound           int
 	disturbed, losesWrites bool
+	// destroyed says that a node has lost data, and outageBesideDestruction that another fault has followed.
+	destroyed, outageBesideDestruction bool
+	focus                              *history // may be nil
+	// watchesOffline says that the operator holds unclean elections.
+	watchesOffline bool
+	// everMayGoBack says that mayGoBack has been set.
+	everMayGoBack bool
+	badClock      *node // the only one whose clock is ever wrong, or nil
+	// scrubbedAt is when all damage has been found.
+	scrubbedAt time.Time
 	// moved says that the operator has ever asked for a move.
 	moved bool
 	// lingersUntil is when the last effect of the faults that have ended is over.
 	lingersUntil time.Time
-	// watchesUntil is for how long the operator holds unclean elections.
-	watchesUntil time.Time
 
 	// These are for all goroutines.
-	filling  atomic.Bool // the writers fill the disks
-	checking atomic.Bool // the slow consumers must not pause
+	causes   atomic.Uint32 // see expect
+	damaged  sync.Map      // has the names of the nodes whose files have been damaged
+	filling  atomic.Bool   // the writers fill the disks
+	checking atomic.Bool   // the slow consumers must not pause
 
 	mu   sync.Mutex // held to change these, and by other goroutines to read them
 	live []*drawnTopic
@@ -51,7 +64,8 @@ type drawnRun struct {
 }
 
 // RunDrawn draws a setup, settings, workloads, faults and actions of an operator from the seed, and checks what that
-// draw promises. It must be called like Run. Of the options, Faults replaces the kinds of fault that the seed draws.
+// draw promises. It must be called like Run, and not beside other brokers, whose thresholds it would change. Of the
+// options, Faults replaces the kinds of fault that the seed draws.
 func RunDrawn(o Options) Result {
 	d := newDraw(o.Seed, o.Faults)
 	settings := maps.Clone(d.settings)
@@ -64,11 +78,13 @@ func RunDrawn(o Options) Result {
 		w.journal.printf("draw: %s", line)
 	}
 	for _, name := range o.Faults {
-		if !slices.ContainsFunc(overlappingFaults(), func(f overlappingFault) bool { return f.name == name }) {
+		if faultNamed(name).begin == nil {
 			w.failf("there is no fault %q: choose from those in overlappingFaults", name)
 			return w.end()
 		}
 	}
+	w.check(os.Setenv(invariants.SmallThresholds, strings.Join(d.small, " ")))
+	defer os.Unsetenv(invariants.SmallThresholds)
 	r := w.startDrawn(d)
 	for i, round := range d.rounds {
 		if r.ctx.Err() == nil {
@@ -98,6 +114,8 @@ func (w *world) startDrawn(d *draw) *drawnRun {
 	r.run = w.startCluster(d.nodes)
 	r.availability.begin(fault{multiple: true})
 	r.watchers.Go(r.watchWriters)
+	r.watchers.Go(r.watchTrims)
+	r.expect(byOutage) // the nodes have only just found each other
 	r.journal.watchWarnings(r.checkWarning)
 	r.filling.Store(d.isTight())
 	for _, t := range d.topics {
@@ -106,7 +124,8 @@ func (w *world) startDrawn(d *draw) *drawnRun {
 	r.fillDisks()
 	if r.app != nil {
 		r.check(r.app.Install(r.ctx, r.addresses()))
-		r.startApplication()
+		r.check(r.app.Start(r.ctx, r.addresses()))
+		r.checkWork()
 	}
 	if r.options.Readers {
 		r.startReaders()
@@ -136,6 +155,11 @@ func (r *drawnRun) fillDisks() {
 // play runs the steps of a round, lets its faults end, and checks the cluster.
 func (r *drawnRun) play(round round) {
 	r.stepsInRound = 0
+	r.focus = nil
+	if all := r.histories(); round.focus != 0 {
+		r.focus = all[round.focus%uint64(len(all))]
+		r.journal.printf("this round is about %s", r.focus.name)
+	}
 	for _, s := range round.steps {
 		if !r.wait(s.after) {
 			return
@@ -159,7 +183,7 @@ func (r *drawnRun) play(round round) {
 func (r *drawnRun) wait(d time.Duration) bool {
 	const interval = 2 * time.Second
 	until := time.Now().Add(d)
-	for time.Until(until) > interval && time.Now().Before(r.watchesUntil) && r.pass(interval) {
+	for time.Until(until) > interval && r.watchesOffline && r.pass(interval) {
 		r.electForOffline()
 	}
 	return r.pass(max(0, time.Until(until)))
@@ -180,8 +204,9 @@ func (r *drawnRun) disturb(losesWrites bool) {
 
 func (r *drawnRun) allowLoss(a *allowances, risks risk) {
 	if risks != 0 {
+		r.expect(byLoss)
 		a.addRisks(risks)
-		r.everMayGoBack.Store(true)
+		r.everMayGoBack = true
 		r.mayGoBack.Store(true)
 		r.responses.Forget()
 	}
@@ -189,10 +214,11 @@ func (r *drawnRun) allowLoss(a *allowances, risks risk) {
 
 func (r *drawnRun) becomeCalm() {
 	r.disturbed, r.losesWrites = false, false
+	r.destroyed, r.outageBesideDestruction = false, false
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	if r.calmFrom.IsZero() {
-		r.calmFrom = time.Now().Add(calmDelay + max(0, time.Until(r.lingersUntil)))
+		r.calmFrom = time.Now().Add(calmDelay + max(0, time.Until(r.lingersUntil), time.Until(r.scrubbedAt)))
 	}
 }
 
@@ -211,20 +237,25 @@ func (r *drawnRun) rushWriters() {
 }
 
 // awaitRepair waits until the cluster is whole. The operator does only what the manual asks for: more room for disks
-// that records have filled, and another start for a broker whose disk has failed its start.
+// that records have filled, another start for a broker whose disk has failed its start, and an unclean election for a
+// partition whose last in-sync replica was destroyed while the others were away.
 func (r *drawnRun) awaitRepair() {
 	began := time.Now()
 	var enlarged time.Time
-	r.await(ErrNotRepaired, "becoming whole", roomWait+recoveryTime, func() error {
+	r.await(ErrNotRepaired, "becoming whole", roomWait+replaceAfter+recoveryTime, func() error {
 		full := r.isFull()
 		mayLackRoom := r.moved && time.Since(began) > roomWait
 		if r.draw.isTight() && (full || mayLackRoom) && time.Since(enlarged) > measureTime {
 			enlarged = time.Now()
 			r.journal.printf("enlarge the disks to %d MiB", r.space.size.Add(r.draw.diskSize/2)>>20)
 		}
+		if r.outageBesideDestruction && time.Since(began) > roomWait {
+			r.electForOffline()
+		}
 		for _, n := range r.nodes {
 			if n.process.failedToStart.Load() {
 				r.journal.printf("start %s again", n.name())
+				r.expect(byCrash)
 				r.kill(n)
 				r.start(n)
 			}
@@ -271,11 +302,18 @@ func (r *drawnRun) checkRound() {
 		r.auditTopic(t, false)
 		r.awaitDelivered(t, whole)
 	}
-	if r.app != nil && r.ctx.Err() == nil {
+	if r.app != nil {
 		r.checkCoordinator()
-		r.check(r.app.CheckWork(r.ctx))
+		r.checkWork()
 	}
 	r.becomeCalm()
+}
+
+// checkWork checks the application. Health is left to checkHealth, which knows what the other topics give it to say.
+func (r *drawnRun) checkWork() {
+	if r.ctx.Err() == nil {
+		r.check(r.app.CheckWork(r.ctx))
+	}
 }
 
 // awaitNewRecords waits until every partition has taken a write since a time, and every consumer has got one.
@@ -359,5 +397,5 @@ func (r *drawnRun) checkAtTheEnd() {
 			r.await(ErrNotRepaired, "making the replicas equal", recoveryTime, func() error { return r.checkReplicas(h) })
 		}
 	}
-	r.awaitStored()
+	r.awaitStored(everything)
 }

@@ -19,7 +19,7 @@ func drawnSeeds(t *testing.T) iter.Seq[uint64] {
 	if os.Getenv("TEST_SEED") != "" {
 		return seedtest.Range(t, 3)
 	}
-	return slices.Values([]uint64{15, 23, 130})
+	return slices.Values([]uint64{301002, 301008, 300111})
 }
 
 func TestDrawnSetups(t *testing.T) {

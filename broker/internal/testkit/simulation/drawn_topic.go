@@ -9,6 +9,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"gregor/broker/internal/controlplane/clustertime"
 	"gregor/broker/internal/testkit/kafkatest"
 )
 
@@ -72,6 +73,9 @@ func (r *drawnRun) createDrawn(d topicDraw) {
 	t := &drawnTopic{
 		topicDraw: d, identity: fmt.Sprint(d.name, r.created), allowed: newAllowances(r.watermarks, d.settings),
 		wantedPartitions: d.partitions,
+	}
+	if slices.Contains(r.draw.faults, wrongClock) {
+		t.allowed.clockError = clustertime.Tolerance
 	}
 	t.writing, t.stopWriting = context.WithCancel(r.ctx)
 	r.startWriters(t)

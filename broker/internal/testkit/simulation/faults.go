@@ -4,8 +4,6 @@ import (
 	"slices"
 	"time"
 
-	"github.com/twmb/franz-go/pkg/kmsg"
-
 	"gregor/broker/internal/testkit/memstore"
 	"gregor/log/vfs/faultfs"
 )
@@ -50,7 +48,7 @@ func allFaults() []fault {
 		{name: "topics-while-down", inject: (*run).topicsWhileDown},
 		{name: "new-disk", inject: (*run).newDisk, silent: true},
 		{name: "new-node", inject: (*run).newNode},
-		{name: "lost-node", inject: (*run).loseNode, silent: true},
+		{name: lostNode, inject: (*run).loseNode, silent: true},
 		{name: "flapping", inject: (*run).flap, multiple: true},
 		{name: "moving-leaders", inject: (*run).moveLeaders, multiple: true},
 		{name: "storm", inject: (*run).storm, multiple: true},
@@ -219,7 +217,11 @@ func (r *run) flipBit(*node) {
 	if !r.check(err) {
 		return
 	}
-	name := pick(r.random, names)
+	r.flipBitIn(n, pick(r.random, names))
+	r.awaitScrubbed()
+}
+
+func (r *run) flipBitIn(n *node, name string) {
 	f, err := n.disk.stored.Open(name)
 	if !r.check(err) {
 		return
@@ -238,7 +240,6 @@ func (r *run) flipBit(*node) {
 	_, err = f.WriteAt(b, position)
 	r.check(err)
 	r.check(f.Sync())
-	r.awaitScrubbed()
 }
 
 // topicsWhileDown replaces a topic by another of the same name, of which the node must not serve the old records.
@@ -276,8 +277,5 @@ func (r *run) loseNode(n *node) {
 	r.nodes = slices.DeleteFunc(r.nodes, func(other *node) bool { return other == n })
 	r.client.setNodes(r.nodeIDs())
 	r.awaitWhole(replaceAfter + recoveryTime)
-	r.sleep(maxWait) // for a node that had no replicas to be missed
-	req := kmsg.NewPtrUnregisterBrokerRequest()
-	req.BrokerID = n.id
-	administer(r, "removing "+n.name(), req, func(resp *kmsg.UnregisterBrokerResponse) int16 { return resp.ErrorCode })
+	r.unregister(n)
 }

@@ -48,9 +48,12 @@ func (f storedFile) remove() error {
 	return errors.Join(f.disk.RemoveAll(f.path), f.disk.SyncDir(filepath.Dir(f.path)))
 }
 
-// files returns everything in a node's data directory, on the simulated disk and on the real one.
-func (r *run) files(n *node) []storedFile {
-	return append(r.filesBelow(n.disk.stored, n.dir), r.filesBelow(vfs.OS(), n.dir)...)
+// files returns everything in a node's log directories, on the simulated disk and on the real one.
+func (r *run) files(n *node) (files []storedFile) {
+	for _, dir := range n.logDirs {
+		files = slices.Concat(files, r.filesBelow(n.disk.stored, dir), r.filesBelow(vfs.OS(), dir))
+	}
+	return files
 }
 
 func (r *run) filesBelow(disk vfs.FS, dir string) (files []storedFile) {
@@ -88,6 +91,13 @@ func pickFile(random *rand.Rand, files []storedFile) storedFile {
 
 // damageFile takes a node down with stop, and starts it again with one wrong file.
 func (r *run) damageFile(n *node, stop func()) {
+	r.stopAndDamage(n, stop)
+	r.sleep(r.between(0, 5*time.Second))
+	r.start(n)
+	r.awaitScrubbed()
+}
+
+func (r *run) stopAndDamage(n *node, stop func()) {
 	earlier := map[string][]byte{}
 	for _, f := range r.files(n) {
 		earlier[f.path] = f.content
@@ -98,9 +108,6 @@ func (r *run) damageFile(n *node, stop func()) {
 	random := r.fork()
 	f := pickFile(random, r.files(n))
 	r.check(r.damage(random, f, earlier[f.path]))
-	r.sleep(r.between(0, 5*time.Second))
-	r.start(n)
-	r.awaitScrubbed()
 }
 
 // damage removes, empties, shortens, outdates or changes a file. earlier is what it once held, or nil.
@@ -130,17 +137,16 @@ func (r *run) damage(random *rand.Rand, f storedFile, earlier []byte) error {
 
 // awaitScrubbed waits until all replicas are right, also those whose damage only scrubbing finds.
 func (r *run) awaitScrubbed() {
+	const what, limit = "repairing a file", scrubInterval + recoveryTime
 	for _, p := range r.partitions() {
-		r.await(ErrNotRepaired, "repairing a file", scrubInterval+recoveryTime, func() error { return r.checkStored(p) })
+		r.await(ErrNotRepaired, what, limit, func() error { return r.checkStored(p, everything) })
 	}
-	r.await(ErrNotRepaired, "repairing a file", scrubInterval+recoveryTime, r.checkReplicasAgree)
+	r.await(ErrNotRepaired, what, limit, func() error { return r.checkReplicasAgree(everything) })
 }
 
 // removeFile removes a file or a directory under a running node, which must heal unless it asks for a restart.
 func (r *run) removeFile(n *node) {
-	f := pickFile(r.fork(), r.files(n))
-	r.journal.printf("damage: remove %s while it is in use", f.path)
-	r.check(f.remove())
+	r.removeAnyFile(n)
 	r.sleep(noticeTime)
 	if !n.asksForRestart() {
 		r.awaitScrubbed()
@@ -148,6 +154,12 @@ func (r *run) removeFile(n *node) {
 	}
 	r.kill(n) // some files are missed only by a start, which must not coincide with a later fault
 	r.start(n)
+}
+
+func (r *run) removeAnyFile(n *node) {
+	f := pickFile(r.fork(), r.files(n))
+	r.journal.printf("damage: remove %s while it is in use", f.path)
+	r.check(f.remove())
 }
 
 // removeDirectory removes the whole data directory under a running node.

@@ -8,6 +8,7 @@ import (
 	"strconv"
 	"strings"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"gregor/log/batch"
@@ -27,6 +28,8 @@ type history struct {
 	// name differs from that of the same partition in an earlier topic of that name.
 	name    string
 	allowed *allowances
+	// epochWithTrims is the latest leader epoch that is known to keep to the trims, or nil before the first.
+	epochWithTrims atomic.Pointer[int32]
 
 	mu        sync.Mutex
 	entries   []*entry

@@ -7,6 +7,7 @@ import (
 	"log/slog"
 	"strings"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"gregor/broker/internal/testkit/simulation/campaign"
@@ -79,14 +80,28 @@ func (j *journal) printf(format string, args ...any) {
 	fmt.Fprintf(j, campaign.EventMark+format+"\n", args...)
 }
 
-func (j *journal) logger(host string) *slog.Logger {
+// processLog is the output of one process. What its goroutines log after it was killed, a real one never would.
+type processLog struct {
+	journal *journal
+	ended   *atomic.Bool
+}
+
+func (l processLog) Write(line []byte) (int, error) {
+	if l.ended.Load() {
+		return len(line), nil
+	}
+	return l.journal.Write(line)
+}
+
+func (j *journal) logger(host string, ended *atomic.Bool) *slog.Logger {
 	withoutTime := func(_ []string, a slog.Attr) slog.Attr {
 		if a.Key == slog.TimeKey {
 			return slog.Attr{}
 		}
 		return a
 	}
-	return slog.New(slog.NewTextHandler(j, &slog.HandlerOptions{ReplaceAttr: withoutTime})).With("on", host)
+	handler := slog.NewTextHandler(processLog{j, ended}, &slog.HandlerOptions{ReplaceAttr: withoutTime})
+	return slog.New(handler).With("on", host)
 }
 
 func (j *journal) String() string {

@@ -72,7 +72,7 @@ func (r *run) checkProgress() {
 	r.awaitWrites()
 	r.sleep(promisedWait + maxWait) // so that a partition which stops after its first write is noticed
 	r.deleteTopic(r.topics[1])
-	r.checkServed()
+	r.checkServed(everything)
 	if r.app != nil {
 		r.check(r.app.CheckWork(r.ctx))
 	}

@@ -37,6 +37,9 @@ var (
 // seedTimeout ends a seed that does not end by itself, with the stacks of its goroutines.
 const seedTimeout = 20 * time.Minute
 
+// campaignFaults is how many faults a seed of a campaign has in a fixed setup. All of them cost as much as 30 other seeds.
+const campaignFaults = 4
+
 func TestMain(m *testing.M) {
 	flag.Parse()
 	if *seedCount == 0 && *duration == 0 {
@@ -117,6 +120,9 @@ func runCampaign() (none campaign.Summary, err error) {
 	process := func(ctx context.Context, seed uint64) campaign.Exit {
 		test := cmp.Or(*onlyTest, "^"+testOf(seed)+"$")
 		args := []string{"-test.run", test, "-test.timeout", seedTimeout.String(), "-logs", logs, "-scratch", files}
+		if *faults == "" {
+			args = append(args, fmt.Sprint("-max-faults=", campaignFaults)) // unless the user's flag follows
+		}
 		profile := filepath.Join(files, fmt.Sprint(seed, ".cover"))
 		if measured {
 			args = append(args, "-test.coverprofile", profile)

@@ -11,12 +11,14 @@ import (
 	"strconv"
 	"strings"
 	"sync/atomic"
+	"time"
 
 	"gregor/broker"
 	"gregor/broker/internal/backup"
 	"gregor/broker/internal/core/health"
 	"gregor/broker/internal/core/network"
 	"gregor/broker/internal/core/testhook"
+	"gregor/broker/internal/quorum/store"
 	"gregor/broker/internal/replication/replica"
 	"gregor/broker/internal/testkit/simnet"
 	"gregor/broker/internal/tiered/objectstore"
@@ -35,6 +37,10 @@ type node struct {
 	logDirs []string
 	disk    *disk
 	process *process // nil while the node is down
+	// clockOffset is how far its wall clock is ahead.
+	clockOffset atomic.Int64
+	// lost says that it never starts again.
+	lost bool
 }
 
 // process is one life of a broker.
@@ -44,6 +50,8 @@ type process struct {
 	cancelStart context.CancelFunc
 	startEnded  chan struct{}
 	serving     atomic.Bool
+	// ended says that it has been killed, although its goroutines may still run.
+	ended atomic.Bool
 	// failedToStart says that the start has ended with an error that the disk explains.
 	failedToStart atomic.Bool
 	// These are set during the start.
@@ -131,11 +139,16 @@ func (r *run) settings(n *node) map[string]string {
 // start starts a broker on a node that is down, and does not wait for it.
 func (r *run) start(n *node) {
 	p := &process{startEnded: make(chan struct{})}
+	d := n.disk
 	hook := func(pointer any) {
 		p.visit(pointer)
 		switch part := pointer.(type) {
 		case *network.Network:
-			*part = &watchedHost{Host: p.host, run: r, node: n, process: p}
+			*part = &watchedHost{Host: p.host, run: r, node: n, process: p, paused: &d.paused}
+		case **store.Store:
+			if r.drawnReplicas != nil {
+				(*part).BeforeWrite(d.writeRaft)
+			}
 		case *objectstore.Store:
 			if r.hasStore {
 				*part = r.store
@@ -145,20 +158,23 @@ func (r *run) start(n *node) {
 			r.options.Hook(pointer)
 		}
 	}
-	logger := r.journal.logger(n.name())
-	b, err := broker.New(broker.Config{Settings: r.settings(n), FS: n.disk, Logger: logger, TestHook: hook})
+	logger := r.journal.logger(n.name(), &p.ended)
+	now := func() time.Time {
+		d.paused.pass()
+		return time.Now().Add(time.Duration(n.clockOffset.Load()))
+	}
+	b, err := broker.New(broker.Config{Settings: r.settings(n), FS: d, Now: now, Logger: logger, TestHook: hook})
 	if !r.check(err) {
 		return
 	}
 	ctx, cancel := context.WithCancel(r.ctx)
 	p.broker, p.host, p.cancelStart = b, r.network.Boot(n.name()), cancel
 	n.process = p
-	d := n.disk
 	go func() {
 		defer close(p.startEnded)
 		err := b.Start(ctx)
 		switch {
-		case err == nil || ctx.Err() != nil:
+		case err == nil || ctx.Err() != nil || p.ended.Load():
 		case d.refused.Load():
 			r.journal.printf("%s does not start on its failing disk: %v", n.name(), err)
 			p.failedToStart.Store(true)
@@ -194,6 +210,8 @@ func (r *run) crash(nodes []*node, disconnect func(*simnet.Host), policy crashfs
 	nodes = slices.DeleteFunc(slices.Clone(nodes), func(n *node) bool { return n.process == nil })
 	for _, n := range nodes {
 		disconnect(n.process.host)
+		n.disk.raft.gone.Store(true)
+		n.process.ended.Store(true)
 	}
 	for _, n := range nodes {
 		old := n.disk

@@ -14,8 +14,6 @@ import (
 const (
 	// operatorTimeout is how long the operator waits for a response. A request may take effect later.
 	operatorTimeout = 3 * time.Second
-	// offlineWatch is how long the operator looks out for a partition without a leader.
-	offlineWatch = 30 * time.Second
 )
 
 // The types of ElectLeaders.
@@ -36,7 +34,7 @@ func actions() []action {
 	hasConsumers := func(d *draw) bool { return slices.ContainsFunc(consumerKinds(), d.has) }
 	return []action{
 		{name: "trim-topic", do: func(r *drawnRun, t *drawnTopic) { r.trim(t.histories()) }},
-		{name: "trim-partition", do: func(r *drawnRun, t *drawnTopic) { r.trim(someOf(r.random, 1, 1, t.histories())) }},
+		{name: "trim-partition", do: func(r *drawnRun, t *drawnTopic) { r.trim([]*history{r.somePartition(t)}) }},
 		{name: "set-topic-key", do: (*drawnRun).setTopicKey},
 		{name: "set-broker-key", do: (*drawnRun).setBrokerKey},
 		{name: "recreate-topic", do: (*drawnRun).recreateTopic},
@@ -55,8 +53,22 @@ func (r *drawnRun) act(name string) {
 	if len(r.live) == 0 {
 		return
 	}
+	t := pick(r.random, r.live)
+	for _, candidate := range r.live {
+		if slices.Contains(candidate.histories(), r.focus) {
+			t = candidate
+		}
+	}
 	all := actions()
-	all[slices.IndexFunc(all, func(a action) bool { return a.name == name })].do(r, pick(r.random, r.live))
+	all[slices.IndexFunc(all, func(a action) bool { return a.name == name })].do(r, t)
+}
+
+// somePartition prefers the focus of the round.
+func (r *drawnRun) somePartition(t *drawnTopic) *history {
+	if slices.Contains(t.histories(), r.focus) {
+		return r.focus
+	}
+	return pick(r.random, t.histories())
 }
 
 // look asks a running node for the metadata.
@@ -96,7 +108,8 @@ func (r *drawnRun) trim(histories []*history) {
 		req := kafkatest.DeleteRecordsRequest(h.topic, h.index, offset)
 		req.TimeoutMillis = int32((operatorTimeout - shortTimeout).Milliseconds())
 		code := func(resp *kmsg.DeleteRecordsResponse) int16 { return resp.Topics[0].Partitions[0].ErrorCode }
-		if attempt(r, r.node(describe(m, h.partition).Leader), req, code) {
+		if d := describe(m, h.partition); attempt(r, r.node(d.Leader), req, code) {
+			h.epochWithTrims.Store(&d.LeaderEpoch)
 			h.confirmTrim(offset, requested)
 		}
 	}
@@ -197,7 +210,7 @@ func (r *drawnRun) reassign(h *history, replicas []int32) {
 }
 
 func (r *drawnRun) movePartition(t *drawnTopic) {
-	r.reassign(pick(r.random, t.histories()), someOf(r.random, t.replicas, t.replicas, r.nodeIDs()))
+	r.reassign(r.somePartition(t), someOf(r.random, t.replicas, t.replicas, r.nodeIDs()))
 }
 
 // drainNode moves the drawn topics off a node, as far as the other nodes suffice.
@@ -214,12 +227,15 @@ func (r *drawnRun) drainNode(*drawnTopic) {
 }
 
 func (r *drawnRun) moveBetweenDisks(t *drawnTopic) {
-	h := pick(r.random, t.histories())
+	h := r.somePartition(t)
 	replicas := describe(r.layout, h.partition).Replicas
 	if len(replicas) == 0 {
 		return
 	}
 	n := r.node(pick(r.random, replicas))
+	if n == nil {
+		return // it is lost
+	}
 	target := n.logDirs[0]
 	if n.partitionDir(h.partition) == n.dirIn(target, h.partition) {
 		target = n.logDirs[1]
@@ -255,7 +271,7 @@ func (r *drawnRun) electPreferred(t *drawnTopic) {
 // electUnclean has the operator watch for offline partitions from now on, and elect any replica for them.
 func (r *drawnRun) electUnclean(*drawnTopic) {
 	r.journal.printf("watch for offline partitions")
-	r.watchesUntil = time.Now().Add(offlineWatch)
+	r.watchesOffline = true
 }
 
 func (r *drawnRun) electForOffline() {

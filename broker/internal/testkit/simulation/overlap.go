@@ -26,29 +26,84 @@ type overlappingFault struct {
 	losesWrites bool
 	// reported means that the node must say what is wrong.
 	reported bool
+	// destroys means that the node loses data for good.
+	destroys bool
+	// causes are those of the warnings that it explains, besides byOutage.
+	causes cause
 }
 
 func overlappingFaults() []overlappingFault {
 	return []overlappingFault{
 		{name: "restart", begin: (*drawnRun).beginRestart},
-		{name: "kill", begin: (*drawnRun).beginKill},
-		{name: "power-cut", begin: (*drawnRun).beginPowerCut, losesWrites: true},
-		{name: "power-cut-in-job", begin: (*drawnRun).beginPowerCutInJob, losesWrites: true},
-		{name: "blackout", begin: (*drawnRun).beginBlackout, needs: isCluster, losesWrites: true},
-		{name: "hung-syncs", begin: onDisk(func(d *disk) { d.hang(isSync) })},
-		{name: "hung-writes", begin: onDisk(func(d *disk) { d.hang(isChange) }), reported: true},
-		{name: "slow-disk", begin: onDisk((*disk).slowDown)},
-		{name: "full-disk", begin: onDisk((*disk).fill), losesWrites: true, reported: true},
-		{name: "failed-writes", begin: failing(faultfs.Write, 0), losesWrites: true},
-		{name: "short-writes", begin: failing(faultfs.Write, 30), losesWrites: true},
-		{name: "failed-syncs", begin: failing(faultfs.Sync, 0), losesWrites: true},
-		{name: "failed-reads", begin: failing(faultfs.Read, 0), losesWrites: true},
+		{name: "kill", begin: (*drawnRun).beginKill, causes: byCrash},
+		{name: "power-cut", begin: (*drawnRun).beginPowerCut, losesWrites: true, causes: byCrash},
+		{name: "power-cut-in-job", begin: (*drawnRun).beginPowerCutInJob, losesWrites: true, causes: byCrash},
+		{
+			name: "blackout", begin: (*drawnRun).beginBlackout,
+			needs: isCluster, losesWrites: true, causes: byCrash,
+		},
+		{
+			name: "hung-syncs", begin: onBothDisks(func(d *disk) { d.hang(isSync) }, (*disk).hangRaft),
+			causes: byStall,
+		},
+		{
+			name: "hung-writes", begin: onBothDisks(func(d *disk) { d.hang(isChange) }, (*disk).hangRaft),
+			reported: true, causes: byStall,
+		},
+		{name: "slow-disk", begin: onDisk((*disk).slowDown), causes: byStall},
+		{
+			name: "full-disk", begin: onBothDisks((*disk).fill, (*disk).fillRaft),
+			losesWrites: true, reported: true, causes: byFullDisk,
+		},
+		{
+			name: "failed-writes", begin: failing(faultfs.Write, 0),
+			losesWrites: true, causes: byDiskError | byCrash,
+		},
+		{
+			name: "short-writes", begin: failing(faultfs.Write, 30),
+			losesWrites: true, causes: byDiskError | byCrash,
+		},
+		{name: "failed-syncs", begin: failing(faultfs.Sync, 0), losesWrites: true, causes: byDiskError | byCrash},
+		{name: "failed-reads", begin: failing(faultfs.Read, 0), losesWrites: true, causes: byDiskError | byCrash},
 		{name: "isolation", begin: cutting(clientHost), reported: true},
 		{name: "cut-from-peers", begin: cutting(), needs: isCluster, reported: true},
-		{name: "broken-link", begin: (*drawnRun).beginBrokenLink, needs: isCluster},
-		{name: "silent-dns", begin: (*drawnRun).beginSilentDNS, needs: isCluster},
-		{name: "failing-store", begin: (*drawnRun).beginFailingStore, needs: (*draw).hasStore},
+		{name: "broken-link", begin: (*drawnRun).beginBrokenLink, needs: isCluster, causes: byLink},
+		{name: "silent-dns", begin: (*drawnRun).beginSilentDNS, needs: isCluster, causes: byDNS},
+		{name: "failing-store", begin: (*drawnRun).beginFailingStore, needs: (*draw).hasStore, causes: byStore},
+		{name: "pause", begin: (*drawnRun).beginPause, causes: byStall},
+		{name: wrongClock, begin: (*drawnRun).beginWrongClock, needs: isCluster, causes: byClock},
+		{name: "slow-raft-disk", begin: (*drawnRun).beginSlowRaftDisk, needs: isCluster, causes: byStall},
+		{name: "full-raft-disk", begin: onDisk((*disk).fillRaft), needs: isCluster, causes: byFullDisk},
+		{
+			name: "failed-raft-writes", begin: (*drawnRun).beginFailedRaftWrites,
+			needs: isCluster, losesWrites: true, causes: byDiskError | byCrash,
+		},
+		{
+			name: "flipped-bit", begin: (*drawnRun).beginFlippedBit,
+			needs: isCluster, destroys: true, causes: byDamage,
+		},
+		{
+			name: "damaged-file", begin: (*drawnRun).beginDamagedFile,
+			needs: isCluster, destroys: true, causes: byDamage | byCrash,
+		},
+		{
+			name: "removed-file", begin: (*drawnRun).beginRemovedFile,
+			needs: isCluster, destroys: true, causes: byDamage | byCrash,
+		},
+		{name: "new-disk", begin: (*drawnRun).beginNewDisk, needs: isCluster, destroys: true, causes: byDamage},
+		{name: lostNode, begin: (*drawnRun).beginLostNode, needs: isCluster, destroys: true},
+		{name: "new-node", begin: (*drawnRun).beginNewNode, needs: isCluster},
 	}
+}
+
+// faultNamed returns the zero value for an unknown name.
+func faultNamed(name string) overlappingFault {
+	for _, f := range overlappingFaults() {
+		if f.name == name {
+			return f
+		}
+	}
+	return overlappingFault{}
 }
 
 // activeFault is a fault that has begun.
@@ -59,23 +114,53 @@ type activeFault struct {
 	end         func()
 }
 
-// beginFault injects the fault of a step. Half of the faults go to the leader of a partition.
+// beginFault injects the fault of a step.
 func (r *drawnRun) beginFault(s step) {
-	all := overlappingFaults()
-	f := all[slices.IndexFunc(all, func(f overlappingFault) bool { return f.name == s.fault })]
-	victim := r.runningNode()
-	if victim == nil {
+	f := faultNamed(s.fault)
+	victim := r.chooseVictim()
+	if victim == nil || (f.destroys && !r.mayDestroy(victim)) {
 		return
 	}
-	if leader := r.someLeader(); r.random.IntN(2) == 0 && leader != nil {
-		victim = leader
+	r.expect(byOutage | f.causes)
+	if f.causes&byDamage != 0 {
+		r.damaged.Store(victim.name(), true)
 	}
+	r.destroyed = r.destroyed || f.destroys
+	r.outageBesideDestruction = r.destroyed && r.disturbed
 	r.disturb(f.losesWrites)
 	r.rushWriters()
 	r.journal.printf("%s of %s begins, for %v", f.name, victim.name(), s.hold)
 	end := f.begin(r, victim)
+	if s.relieves {
+		for _, earlier := range r.active {
+			r.endFault(earlier)
+		}
+		r.active = nil
+	}
 	r.active = append(r.active, activeFault{f, victim, time.Now(), time.Now().Add(s.hold), end})
 	slices.SortStableFunc(r.active, func(a, b activeFault) int { return a.ends.Compare(b.ends) })
+}
+
+// chooseVictim returns a running node, or nil. In a round with a focus, it is a replica of that partition which has
+// no fault yet, if there is one. Otherwise half of the faults go to the leader of a partition.
+func (r *drawnRun) chooseVictim() *node {
+	var spared []*node
+	if r.focus != nil {
+		for _, id := range describe(r.layout, r.focus.partition).Replicas {
+			n := r.node(id)
+			hasFault := slices.ContainsFunc(r.active, func(f activeFault) bool { return f.victim == n })
+			if n != nil && n.process != nil && !hasFault {
+				spared = append(spared, n)
+			}
+		}
+	}
+	if len(spared) > 0 {
+		return pick(r.random, spared)
+	}
+	if leader := r.someLeader(); r.random.IntN(2) == 0 && leader != nil {
+		return leader
+	}
+	return r.runningNode()
 }
 
 // pass lets time pass, and ends the faults that are due. It reports whether the run goes on.
@@ -84,11 +169,15 @@ func (r *drawnRun) pass(d time.Duration) bool {
 	for len(r.active) > 0 && !r.active[0].ends.After(until) && r.sleep(time.Until(r.active[0].ends)) {
 		f := r.active[0]
 		r.active = r.active[1:]
-		r.checkReported(f)
-		r.journal.printf("%s of %s ends", f.name, f.victim.name())
-		f.end()
+		r.endFault(f)
 	}
 	return r.sleep(time.Until(until))
+}
+
+func (r *drawnRun) endFault(f activeFault) {
+	r.checkReported(f)
+	r.journal.printf("%s of %s ends", f.name, f.victim.name())
+	f.end()
 }
 
 // checkReported requires a problem from a node whose disk or connections have failed for long, if nothing else has
@@ -100,7 +189,7 @@ func (r *drawnRun) checkReported(f activeFault) {
 	})
 	lasted := time.Since(f.began)
 	mustReport := f.reported && r.stepsInRound == 1 && replicates && lasted > maxWait+maxPause
-	if mustReport && len(f.victim.process.checks.Problems()) == 0 {
+	if mustReport && f.victim.process != nil && len(f.victim.process.checks.Problems()) == 0 {
 		r.failf("%s still reports no problem after %v", f.victim.name(), lasted)
 	}
 }
@@ -132,7 +221,7 @@ func (r *drawnRun) someLeader() *node {
 func (r *drawnRun) starting(nodes ...*node) func() {
 	return func() {
 		for _, n := range nodes {
-			if n.process == nil {
+			if n.process == nil && !n.lost {
 				r.start(n)
 			}
 		}
@@ -148,6 +237,7 @@ func (r *drawnRun) beginRestart(n *node) func() {
 func (r *drawnRun) stopOrKill(n *node) {
 	p := n.process
 	if !p.serving.Load() {
+		r.expect(byCrash)
 		r.kill(n)
 		return
 	}
@@ -160,6 +250,9 @@ func (r *drawnRun) stopOrKill(n *node) {
 	case err = <-stopped:
 	case <-ctx.Done():
 		err = ctx.Err()
+	}
+	if err != nil {
+		r.expect(byCrash)
 	}
 	undisturbed := r.stepsInRound == 1 && !r.watermarks.mayStop(time.Now())
 	if err != nil && undisturbed && !errors.Is(err, backup.ErrNodeIncomplete) {
@@ -212,13 +305,18 @@ func failing(kind faultfs.Kind, short int) func(*drawnRun, *node) func() {
 		// Consumers may be served what is not synced, and rightly get CORRUPT_MESSAGE if that leaves the cache.
 		evict := r.random.IntN(2) == 0 && !r.mayGoBack.Load()
 		d.failCalls(kind, r.random.Int64N(10), oneOf[int64](r.random, 1, 3, 1<<30), short, evict)
-		return func() {
-			d.repair()
-			if d.broken.Load() && n.disk == d {
-				r.journal.printf("restart the machine of %s after its I/O error", n.name())
-				r.cutPower(n)
-				r.start(n)
-			}
+		return r.restartingIfBroken(n)
+	}
+}
+
+func (r *drawnRun) restartingIfBroken(n *node) func() {
+	d := n.disk
+	return func() {
+		d.repair()
+		if d.broken.Load() && n.disk == d {
+			r.journal.printf("restart the machine of %s after its I/O error", n.name())
+			r.cutPower(n)
+			r.start(n)
 		}
 	}
 }

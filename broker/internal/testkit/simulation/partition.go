@@ -19,6 +19,8 @@ type partition struct {
 	topic string
 	index int32
 	rush  chan struct{} // wakes the producer
+	// served and stored count the batches that the last checks have found. They belong to the run's goroutine.
+	served, stored int
 
 	mu      sync.Mutex
 	batches [][]byte // with the offsets that they must get
@@ -58,13 +60,25 @@ func (p *partition) acknowledged() int {
 	return p.acked
 }
 
-// verify checks that log, a copy of the partition from offset 0 on, has the first acked batches and only what was sent.
-func (p *partition) verify(log []byte, acked int) error {
+// offsetAfter returns the offset that follows a number of batches.
+func (p *partition) offsetAfter(batches int) int64 {
+	if batches == 0 {
+		return 0
+	}
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	header, _ := batch.ReadHeader(p.batches[batches-1])
+	return header.LastOffset() + 1
+}
+
+// verify checks that log, a copy of the partition without its first skipped batches, has the rest of the first acked
+// batches and only what was sent.
+func (p *partition) verify(log []byte, skipped, acked int) error {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	const epochStart, epochEnd = 12, 16 // the leader chooses the epoch
-	for i, want := range p.batches {
-		if len(log) == 0 && i >= acked {
+	for i, want := range p.batches[skipped:] {
+		if len(log) == 0 && skipped+i >= acked {
 			break
 		}
 		header, _ := batch.ReadHeader(want)

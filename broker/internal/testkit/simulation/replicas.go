@@ -27,7 +27,10 @@ func table(records []record) map[string]string {
 }
 
 // checkReplicasAgree compares the disks for the topics that have no producer: the application's and the internal ones.
-func (r *run) checkReplicasAgree() error {
+func (r *run) checkReplicasAgree(s scope) error {
+	if s == everything {
+		clear(r.agreedUpTo)
+	}
 	m, err := r.admin.metadata(r.ctx, r.admin.anyNode())
 	if err != nil {
 		return err
@@ -52,7 +55,7 @@ func (r *run) compareReplicas(p *partition, replicas []int32) error {
 		if !slices.Contains(replicas, n.id) {
 			continue
 		}
-		log, err := n.read(p)
+		log, err := n.readFrom(p, r.agreedUpTo[p.String()])
 		if err != nil {
 			return err
 		}
@@ -68,6 +71,15 @@ func (r *run) compareReplicas(p *partition, replicas []int32) error {
 			return fmt.Errorf("%s differs from another of the replicas %v", n.name(), replicas)
 		}
 		previousLog, previousTable = log, table(records)
+	}
+	if isCompacted(p.topic) {
+		return nil // its old records change, and stay few
+	}
+	// The last batch is read again, so that a replica which lacks everything new cannot pass as the end of another.
+	for len(previousLog) > 0 {
+		header, _ := batch.ReadHeader(previousLog) // it has been verified
+		r.agreedUpTo[p.String()] = header.BaseOffset
+		previousLog = previousLog[header.Size():]
 	}
 	return nil
 }

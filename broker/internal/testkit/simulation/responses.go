@@ -4,9 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"io"
 	"net"
-	"sync/atomic"
 	"time"
 
 	"gregor/internal/testkit/readertest"
@@ -47,32 +45,6 @@ func (c *forgettingConn) Write(request []byte) (int, error) {
 	return c.Conn.Write(request)
 }
 
-// dialForTransactions is dial for clients that use transactions. A checker that has forgotten an open transaction
-// takes the stable end for a loss. So from the first allowed loss on, it no longer sees these clients.
-func (w *world) dialForTransactions(ctx context.Context, network, address string) (net.Conn, error) {
-	if w.everMayGoBack.Load() {
-		return w.dialWith(ctx, w.clients.DialContext, network, address)
-	}
-	conn, err := w.dial(ctx, network, address)
-	if err != nil {
-		return nil, err
-	}
-	return &expiringConn{Conn: conn, expired: &w.everMayGoBack}, nil
-}
-
-// expiringConn breaks at the first request after a flag is set.
-type expiringConn struct {
-	net.Conn
-	expired *atomic.Bool
-}
-
-func (c *expiringConn) Write(request []byte) (int, error) {
-	if c.expired.Load() {
-		return 0, errors.Join(io.EOF, c.Close())
-	}
-	return c.Conn.Write(request)
-}
-
 // checkResponses returns the breaches in all clusters. They do not end a run, so that it counts them.
 func (w *world) checkResponses() (checked int, err error) {
 	for _, r := range w.clusters {
@@ -103,7 +75,7 @@ func (r *run) startReaders() {
 	}
 	o := readertest.Options{
 		Seed: r.options.Seed, Pace: readerPace, Timeout: 2 * shortTimeout, Replicas: int16(r.replicas()), Tiered: true,
-		Servers: servers, Dial: r.dialForTransactions,
+		Servers: servers, Dial: r.dial,
 	}
 	r.await(ErrUnavailable, "starting the readers", maxWait, func() (err error) {
 		r.readers, err = readertest.Start(r.ctx, o)

@@ -36,7 +36,7 @@ type Options struct {
 	Dir string
 	// Faults are the names of the faults to inject, each as often as it is listed. Nil means each fault once.
 	Faults []string
-	// MaxFaults, if set, ends a run of Run after that many of them.
+	// MaxFaults, if set, ends a run in a fixed setup after that many of them.
 	MaxFaults int
 	// LongFaults makes every fault last for longer than a producer may wait.
 	LongFaults bool
@@ -102,7 +102,7 @@ type world struct {
 	racks    string // has a letter for each node id, or is empty
 	logDirs  int    // of each node
 	hasStore bool   // the brokers use the remote store
-	// drawnReplicas has the replication factor of each drawn topic.
+	// drawnReplicas has the replication factor of each drawn topic. It is nil in a fixed setup.
 	drawnReplicas map[string]int
 	watchers      sync.WaitGroup
 	result        Result
@@ -112,9 +112,7 @@ type world struct {
 	space        *space
 	// mayGoBack is set while a log may lose its end at any moment, so that no response is held to earlier ones.
 	mayGoBack atomic.Bool
-	// everMayGoBack says that it has been set.
-	everMayGoBack atomic.Bool
-	members       sync.Map // a member for each IP address
+	members   sync.Map // a member for each IP address
 }
 
 // run is the life of one cluster.
@@ -129,6 +127,8 @@ type run struct {
 	nodes        []*node
 	layout       *kmsg.MetadataResponse // as it was when the cluster was last seen whole
 	probe        *batch.Producer        // of the last checkCoordinator
+	// agreedUpTo has the offset at which compareReplicas goes on in each partition.
+	agreedUpTo map[string]int64
 
 	topicsMu sync.Mutex // held to change topics, and by other goroutines to read them
 	topics   []*topic
@@ -139,9 +139,6 @@ type run struct {
 func Run(o Options) Result {
 	w := newWorld(o)
 	schedule := w.schedule(o.Faults)
-	if o.MaxFaults > 0 {
-		schedule = schedule[:min(o.MaxFaults, len(schedule))]
-	}
 	return w.runFaults(pick(w.random, []int{3, 3, 3, 4, 5}), schedule)
 }
 
@@ -164,7 +161,9 @@ func (w *world) runFaults(nodes int, schedule []fault) Result {
 	for _, t := range r.topics {
 		t.stopProducers()
 	}
-	r.awaitStored() // no plain batch is in flight, so those replicas are now equal
+	r.checkServed(everything)
+	r.checkApplication()
+	r.awaitStored(everything) // no plain batch is in flight, so those replicas are now equal
 	w.result.Offloaded = r.offloaded()
 	return w.end()
 }
@@ -221,6 +220,9 @@ func (w *world) schedule(names []string) (schedule []fault) {
 		schedule = append(schedule, all[i])
 	}
 	w.random.Shuffle(len(schedule), func(i, j int) { schedule[i], schedule[j] = schedule[j], schedule[i] })
+	if limit := w.options.MaxFaults; limit > 0 && limit < len(schedule) {
+		return schedule[:limit]
+	}
 	return schedule
 }
 
@@ -240,6 +242,7 @@ func (w *world) startCluster(nodes int) *run {
 func (w *world) newCluster(nodes int, store *memstore.Store) *run {
 	r := &run{world: w, store: store, client: w.newClient(), responses: responsetest.New(w.journal.printf)}
 	r.admin = r.client.newSession(0)
+	r.agreedUpTo = map[string]int64{}
 	w.clusters = append(w.clusters, r)
 	for range nodes {
 		r.addNode()
@@ -272,13 +275,13 @@ func (r *run) survive(f fault) {
 	r.journal.printf("%s ends", f.name)
 	r.awaitWhole(recoveryTime)
 	r.responses.Rejoin()
-	r.checkServed()
+	r.checkServed(whatIsNew)
 	if r.app != nil {
 		r.checkCoordinator()
 	}
-	r.checkApplication()
+	r.checkApplicationIn(whatIsNew)
 	r.awaitWrites()
-	r.awaitStored()
+	r.awaitStored(whatIsNew)
 	if r.ctx.Err() == nil {
 		r.result.Faults = append(r.result.Faults, Survived{Name: f.name, Node: victim.id, LongestWait: r.availability.end()})
 	}

@@ -19,7 +19,7 @@ import (
 
 var (
 	faults    = flag.String("faults", "", "the faults of each run, separated by commas; all by default")
-	maxFaults = flag.Int("max-faults", 0, "end each run of TestClusterSurvivesFaults after that many faults")
+	maxFaults = flag.Int("max-faults", 0, "end each run in a fixed setup after that many faults; 0 is no limit")
 	logDir    = flag.String("logs", "", "a directory that gets the whole log of each seed")
 )
 

@@ -1,0 +1,99 @@
+package simulation
+
+import (
+	"slices"
+	"time"
+
+	"github.com/twmb/franz-go/pkg/kmsg"
+)
+
+const lostNode = "lost-node"
+
+// mayDestroy reports whether the data of a node is not the only copy of anything. No more is promised than that one
+// such fault is survived, so the next waits until scrubbing has found what the last has left.
+func (r *drawnRun) mayDestroy(n *node) bool {
+	if r.disturbed || time.Now().Before(r.scrubbedAt) {
+		return false
+	}
+	m, err := r.look()
+	if err != nil {
+		return false
+	}
+	return !slices.ContainsFunc(r.allPartitions(m), func(p *partition) bool {
+		d := describe(m, p)
+		// A move to other nodes may end at any moment, and leave just one replica.
+		isSingle := r.drawnReplicas[p.topic] == 1
+		return slices.Contains(d.Replicas, n.id) && (isSingle || len(d.ISR) < 2)
+	})
+}
+
+func (r *drawnRun) expectScrubbing() { r.scrubbedAt = time.Now().Add(2 * scrubInterval) }
+
+func (r *drawnRun) beginFlippedBit(n *node) func() {
+	r.expectScrubbing()
+	segments := slices.DeleteFunc(r.files(n), func(f storedFile) bool { return f.kind() != ".log" || len(f.content) == 0 })
+	if len(segments) > 0 {
+		r.flipBitIn(n, pick(r.random, segments).path)
+	}
+	return func() {}
+}
+
+func (r *drawnRun) beginDamagedFile(n *node) func() {
+	r.expectScrubbing()
+	r.stopAndDamage(n, oneOf(r.random, func() { r.stopOrKill(n) }, func() { r.kill(n) }))
+	return r.starting(n)
+}
+
+// beginRemovedFile ends with a restart, which the node may ask for, and without which it misses only some files.
+func (r *drawnRun) beginRemovedFile(n *node) func() {
+	r.expectScrubbing()
+	r.removeAnyFile(n)
+	return func() {
+		r.kill(n)
+		r.start(n)
+	}
+}
+
+func (r *drawnRun) beginNewDisk(n *node) func() {
+	r.cutPower(n)
+	r.emptyDisk(n)
+	return r.starting(n)
+}
+
+func (r *drawnRun) beginNewNode(beside *node) func() {
+	if len(r.nodes) < maxNodes {
+		r.addNodeBeside(beside)
+	}
+	return func() {}
+}
+
+// addNodeBeside starts a new node in the rack of another.
+func (r *drawnRun) addNodeBeside(n *node) {
+	if r.racks != "" {
+		r.racks += string(r.racks[n.id])
+	}
+	added := r.addNode()
+	r.journal.printf("%s joins", added.name())
+	r.start(added)
+}
+
+// beginLostNode ends a node for good. The operator adds another, and removes the lost one once the cluster is whole.
+func (r *drawnRun) beginLostNode(n *node) func() {
+	r.cutPower(n)
+	n.lost = true
+	return func() {
+		r.addNodeBeside(n)
+		// Other faults still have the old list.
+		r.nodes = slices.DeleteFunc(slices.Clone(r.nodes), func(other *node) bool { return other == n })
+		r.client.setNodes(r.nodeIDs())
+		r.moved = true
+		r.unfinished = append(r.unfinished, func() { r.unregister(n) })
+	}
+}
+
+func (r *run) unregister(n *node) {
+	r.sleep(maxWait) // for a node that had no replicas to be missed
+	req := kmsg.NewPtrUnregisterBrokerRequest()
+	req.BrokerID = n.id
+	administer(r, "removing "+n.name(), req, func(resp *kmsg.UnregisterBrokerResponse) int16 { return resp.ErrorCode })
+}

@@ -1,0 +1,124 @@
+package simulation
+
+import (
+	"io/fs"
+	"slices"
+	"sync/atomic"
+	"syscall"
+	"time"
+
+	"gregor/log/vfs/faultfs"
+)
+
+const wrongClock = "wrong-clock"
+
+// gate holds up the goroutines that pass it while it is shut. The zero value is open.
+type gate struct{ opened atomic.Pointer[chan struct{}] }
+
+// shut does nothing if the gate is shut already.
+func (g *gate) shut() (open func()) {
+	opened := make(chan struct{})
+	if !g.opened.CompareAndSwap(nil, &opened) {
+		return func() {}
+	}
+	return func() {
+		g.opened.Store(nil)
+		close(opened)
+	}
+}
+
+func (g *gate) pass() {
+	if opened := g.opened.Load(); opened != nil {
+		<-*opened
+	}
+}
+
+// beginPause stops a process as SIGSTOP does. Its machine still accepts connections and data. Go cannot stop a
+// goroutine from outside, so each stops when it next uses the disk, the network or the wall clock.
+func (r *drawnRun) beginPause(n *node) func() {
+	d := n.disk
+	r.responses.Separate(n.id)
+	d.onRepair(d.paused.shut())
+	return d.repair
+}
+
+// beginWrongClock sets a clock ahead or back. A cluster outvotes only one, so all such faults of a run go to one node.
+func (r *drawnRun) beginWrongClock(n *node) func() {
+	if !slices.Contains(r.nodes, r.badClock) {
+		r.badClock = n
+	}
+	n = r.badClock
+	offset := oneOf(r.random, 3*time.Second, 20*time.Second, 2*time.Hour, 30*24*time.Hour)
+	offset *= oneOf[time.Duration](r.random, 1, -1)
+	r.journal.printf("the clock of %s is wrong by %v", n.name(), offset)
+	n.clockOffset.Store(int64(offset))
+	return func() { n.clockOffset.Store(0) }
+}
+
+// raftDisk is the state of the disk under raft.db, whose bytes are in a real file.
+type raftDisk struct {
+	hung       gate
+	slow, full atomic.Bool
+	// failures is how many of the next writes fail with an I/O error.
+	failures atomic.Int64
+	// gone says that the process has ended or lost its power.
+	gone atomic.Bool
+}
+
+// writeRaft is called before each transaction on raft.db. bbolt stores one either whole or not at all, so a crash
+// loses the one that is waiting here.
+func (d *disk) writeRaft() error {
+	const name = "raft.db"
+	d.paused.pass()
+	d.raft.hung.pass()
+	if d.raft.slow.Load() {
+		time.Sleep(slowSyncTime)
+	}
+	time.Sleep(d.syncTime())
+	d.fuse.pass(faultfs.Op{Kind: faultfs.Sync, Name: name}, d.stored)
+	switch {
+	case d.raft.gone.Load():
+		return &fs.PathError{Op: "write", Path: name, Err: fs.ErrClosed}
+	case d.raft.full.Load():
+		return &fs.PathError{Op: "write", Path: name, Err: syscall.ENOSPC}
+	case d.raft.failures.Add(-1) >= 0:
+		d.refused.Store(true)
+		d.broken.Store(true)
+		return &fs.PathError{Op: "sync", Path: name, Err: syscall.EIO}
+	}
+	return nil
+}
+
+func (d *disk) hangRaft() { d.onRepair(d.raft.hung.shut()) }
+
+func (d *disk) slowDownRaft() {
+	d.raft.slow.Store(true)
+	d.onRepair(func() { d.raft.slow.Store(false) })
+}
+
+func (d *disk) fillRaft() {
+	d.refused.Store(true)
+	d.raft.full.Store(true)
+	d.onRepair(func() { d.raft.full.Store(false) })
+}
+
+func (r *drawnRun) beginSlowRaftDisk(n *node) func() {
+	return onDisk(oneOf(r.random, (*disk).hangRaft, (*disk).slowDownRaft))(r, n)
+}
+
+func (r *drawnRun) beginFailedRaftWrites(n *node) func() {
+	d := n.disk
+	d.raft.failures.Store(oneOf[int64](r.random, 1, 1<<30))
+	d.onRepair(func() { d.raft.failures.Store(0) })
+	return r.restartingIfBroken(n)
+}
+
+// onBothDisks is onDisk for a fault that reaches raft's files too, unless the draw gives them a disk of their own.
+func onBothDisks(ofLogs, ofRaft func(*disk)) func(*drawnRun, *node) func() {
+	return func(r *drawnRun, n *node) func() {
+		if !r.draw.ownRaftDisk {
+			ofRaft(n.disk)
+		}
+		return onDisk(ofLogs)(r, n)
+	}
+}

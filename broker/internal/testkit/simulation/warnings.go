@@ -1,0 +1,129 @@
+package simulation
+
+import (
+	"errors"
+	"slices"
+	"strings"
+	"time"
+)
+
+// ErrUnexplainedWarning is the violation of a broker that logs a warning or an error which no fault explains.
+var ErrUnexplainedWarning = errors.New("a warning without a cause")
+
+// cause is a set of reasons for a warning.
+type cause uint16
+
+const (
+	// byDraw is always present: the settings, workloads and actions that a seed has chosen.
+	byDraw cause = 1 << iota
+	// byOutage is a node that cannot be reached or cannot work, for whatever reason.
+	byOutage
+	byCrash
+	byStall
+	byDiskError
+	byFullDisk
+	// byDamage stays for the rest of a run, because some files are used only much later.
+	byDamage
+	byLink
+	byStore
+	byDNS
+	byClock
+	// byLoss is a loss of records that the seed allows.
+	byLoss
+)
+
+// symptoms has parts of the lines that each cause explains, separated by semicolons. A warning that is new to the
+// simulation fails a seed. If the seed's faults do explain it, add it here.
+func symptoms() map[cause]string {
+	return map[cause]string{
+		byDraw: `dangerous setting; check this setting; listener without authentication; nobody can log in;
+			acks=all waits for one replica only; had finished them; more groups had not finished;
+			may have dropped unfinished records`,
+		byOutage: `does not respond to heartbeats; broker is down; broker failed with partitions; cannot reach;
+			did not answer; broker refused a change; broker refuses what; broker cannot do what; does not say where its logs;
+			ending the session; session has ended; is cut off; closes the connections of clients; connection ended;
+			metadata cannot be changed; cannot be followed; cannot join the cluster yet; cannot change the voters;
+			cannot compare the logs; cannot be compared; cannot be shared; handing over the quorum; msg="raft:;
+			the controller is replaced; a later controller; is not carried out; controlled shutdown; leaders move although;
+			cannot be moved on; removed from the ISR; ISR cannot be changed; in-sync replicas are not changed;
+			eligible leader replicas cannot; cannot fetch from the leader; cannot replicate the partition;
+			cannot follow its leader; msg="partition is offline"; a broker is gone; that is gone cannot be rebuilt;
+			automatic moves are held up; do not return to their preferred; no coordinator; clients will wait;
+			clients will try again; could not be stored; cannot be stored; could not be changed; was not reached;
+			markers cannot be written; producer id; cannot be delivered; dead letters cannot; cannot be pruned;
+			locks of a share group keep expiring; cannot be read, so retention; queues cannot be checked;
+			transactions cannot be checked; groups do not expire; deleted topic; could not be made; did not make a topic;
+			internal topic; has stored no backup; the backup may lack; controller does not make it;
+			segments cannot be copied; cannot be deleted from the store; complete in the store; schema registry cannot;
+			the stop was not clean; stopping without waiting; cannot store records; cannot use its replicas;
+			that the controller does not know; clients cannot be told; lacks CPU;
+			the cluster's quorum; the quorum's leader; cannot be noted in the log directories;
+			quorum's log; NOT_LEADER; context deadline exceeded; connection refused; i/o timeout; no connection`,
+		byCrash: `cutting a torn tail; rebuilding the indexes; rebuilding the transaction index; is written anew;
+			snapshot is not usable; leader epoch checkpoint is not; index without its log file; renamed segment is ignored;
+			do not continue the log; key index is damaged or missing; interrupted compaction; in two log directories;
+			copy of a partition is; not as a clean stop leaves it; a part of the last backup;
+			all segments lie below the log start; recent batches cannot be read`,
+		byStall: `a disk does not respond; slow disk; slower than those of its peers`,
+		byDiskError: `input/output error; after a storage failure; partition is offline; log directory is offline; sync failed;
+			the manifest is not used;
+			which is offline`,
+		byFullDisk: `no space left; disk is full; disk's reserve; the disk is above; until it has room; waits for room;
+			disk takes no chunks; partition is not moved; could not be moved to another log directory;
+			the manifest is not used; after a storage failure; partition is offline; which is offline`,
+		byDamage: `damaged; lack committed records; replaces the member; another data directory; is set aside`,
+		byLink:   `check the MTU`,
+		byStore:  `remote store; the store; bucket; backup; remote segment`,
+		byDNS:    `DNS does not resolve`,
+		byClock:  `clocks differ; timestamp in the future`,
+		byLoss: `unclean; committed records; records before it are missing; is set aside; skips offsets;
+			log lacks records; the missing records; bucket; the store has; backup; copy of truncated records`,
+	}
+}
+
+// expect notes the causes of a fault that begins. Those of earlier faults end once the cluster has been calm.
+func (r *drawnRun) expect(causes cause) {
+	if r.isCalm() {
+		r.causes.And(uint32(byDamage))
+	}
+	r.causes.Or(uint32(causes))
+}
+
+// presentCauses returns what can explain a warning now.
+func (r *drawnRun) presentCauses() cause {
+	causes := byDraw | cause(r.causes.Load())
+	if r.isCalm() {
+		causes &= byDraw | byDamage
+	}
+	if r.watermarks.mayStop(time.Now().Add(-promisedWait)) {
+		causes |= byFullDisk | byOutage
+	}
+	return causes
+}
+
+// checkWarning is called with each warning and error that a broker logs.
+func (r *drawnRun) checkWarning(line string) {
+	mentions := func(texts ...string) bool {
+		return slices.ContainsFunc(texts, func(text string) bool { return strings.Contains(line, strings.TrimSpace(text)) })
+	}
+	present := r.presentCauses()
+	for c, texts := range symptoms() {
+		if c&present != 0 && mentions(strings.Split(texts, ";")...) {
+			return
+		}
+	}
+	_, after, _ := strings.Cut(line, " on=")
+	host, _, _ := strings.Cut(strings.TrimSpace(after), " ")
+	_, hasDamage := r.damaged.Load(host)
+	switch {
+	case hasDamage:
+		// Any of its files may be wrong in any way, and each has warnings of its own.
+	case mentions(deletePercent) && r.watermarks.mayDelete(time.Now()):
+	case mentions(waitsForRoom) && r.draw.isTight():
+	case mentions("a share group reads a compacted topic") && r.draw.has(compaction):
+	case mentions("partition is not moved") && mentions("no such partition"):
+		// The operator has asked to move a replica between disks that has left its node, or leaves it meanwhile.
+	default:
+		r.failf("%w: %s", ErrUnexplainedWarning, strings.TrimSpace(line))
+	}
+}
