@@ -62,7 +62,7 @@ func (b *instance) countsTraffic() bool { return b.monitor != nil || b.conf.HTTP
 func (b *instance) startInspection(ctx context.Context, s *services) error {
 	questions := b.newRelay()
 	b.router.Add(questions.Routes()...)
-	s.coordinators.markers = s.coordinators.txns.NewMarkerRecovery(questions)
+	s.coordinators.markers = s.coordinators.txns.MarkerRecovery(questions)
 	b.replicas.Observe(s.coordinators.markers.Observer())
 	s.inspection.tiered = &remotelog.Reporter{NodeID: b.store.NodeID, Catalog: b.replicas.Catalog(),
 		Store: s.tiered.store, Service: s.tiered.service, Reader: s.tiered.reader}

@@ -9,6 +9,15 @@ import (
 // Producer is the id's present producer.
 func (t *Txn) Producer() Producer { return t.meta.producer }
 
+// Version returns the transaction version of the client of the latest transaction (KIP-890).
+func (t *Txn) Version() int16 { return t.meta.client }
+
+// Includes reports whether a partition belongs to a transaction that is open or being ended.
+func (t *Txn) Includes(p Partition) bool {
+	_, running := t.RunsSince()
+	return running && contains(t.meta.partitions, p)
+}
+
 // RunsSince is when the transaction began, in milliseconds since 1970; ok is false when there is none.
 func (t *Txn) RunsSince() (millis int64, ok bool) {
 	return t.meta.started, t.meta.state == Ongoing || t.meta.state.prepared()

@@ -65,14 +65,23 @@ func (t *Txn) endAgain(s *step, w Waiter, r *End, p Producer) *kerr.Error {
 		s.done(w, p)
 		return nil
 	}
-	t.store(s, t.meta, func(s *step, err *kerr.Error) {
-		if err != nil {
-			s.refuse(w, storeError(err))
-			return
-		}
-		s.done(w, p)
-	})
+	t.store(s, t.meta, t.answerInit(w, p))
 	return nil
+}
+
+// Confirm stores the state again, and replies when that is durable. A coordinator that has been replaced cannot do
+// that, so success proves that its state was current at the time of the call.
+func (t *Txn) Confirm(at Instant, w Waiter) Effects {
+	return t.attempt(at, w, func(s *step) *kerr.Error {
+		switch {
+		case t.busy():
+			return kerr.ConcurrentTransactions
+		case t.meta.state == Dead:
+			return kerr.InvalidProducerIDMapping
+		}
+		t.store(s, t.meta, t.answerInit(w, t.meta.producer))
+		return nil
+	})
 }
 
 // endBumping ends a transaction of version 2. The same epoch is another end, the one before a repeated one.

@@ -39,7 +39,7 @@ const (
 	TxnTwoPhase    TxnStatus = "two_phase"   // it waits for the decision of a two-phase commit (KIP-939)
 	TxnEnding      TxnStatus = "ending"      // it is decided, and the coordinator is writing its markers
 	TxnReplicating TxnStatus = "replicating" // its marker is in the log, but not yet below the high watermark
-	TxnHanging     TxnStatus = "hanging"     // no coordinator knows it, so it never ends by itself
+	TxnHanging     TxnStatus = "hanging"     // no coordinator is running it
 	TxnUnknown     TxnStatus = "unknown"     // a coordinator did not answer, its marker may be lost, or READ is denied
 	TxnIdle        TxnStatus = "idle"        // the transactional id has no transaction
 )
@@ -79,9 +79,8 @@ func (t Transaction) Age() time.Duration { return time.Duration(t.AgeMillis) * t
 const HighestEpoch = math.MaxInt16
 
 // MayBeCommitted reports whether the transaction hangs although its producer may have been told that it is committed.
-func (t Transaction) MayBeCommitted() bool {
-	return t.Status == TxnHanging && t.ProducerEpoch == HighestEpoch
-}
+// That is true of any that hangs, because a log does not show whether it has lost a marker.
+func (t Transaction) MayBeCommitted() bool { return t.Status == TxnHanging }
 
 // MayBeCommittedWarning is shown before such a transaction is aborted.
 const MayBeCommittedWarning = "its producer may have committed this transaction; " +

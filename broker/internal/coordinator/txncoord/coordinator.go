@@ -50,6 +50,7 @@ type Coordinator struct {
 	offsets     Offsets
 	producerIDs ProducerIDs
 	markers     markerQueue
+	recovery    *MarkerRecovery
 	warnings    loglimit.Limiter
 }
 
@@ -57,6 +58,7 @@ type Coordinator struct {
 func New(conf Config) *Coordinator {
 	c := &Coordinator{config: conf, limits: txnConfig(conf.Settings())}
 	c.limits.Clock = expiryClock{&c.config}
+	c.recovery = newMarkerRecovery(c)
 	c.markers.brokers = make(map[int32]*brokerQueue)
 	c.Runtime = coordinator.New(conf.Config, coordinator.Definition(systemtopic.Transactions, conf.Settings()), c.newShard)
 	return c

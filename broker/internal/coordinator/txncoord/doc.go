@@ -7,7 +7,7 @@
 //
 // Produce and TxnOffsetCommit write under a [Guard], which ensures that no record follows its transaction's marker.
 //
-// [MarkerRecovery] ends the transactions whose markers releases up to 0.6 have dropped.
+// [MarkerRecovery] ends the transactions whose markers a log has lost, or releases up to 0.6 have dropped.
 //
 // # Locks
 //
@@ -19,10 +19,11 @@
 //   - the locks of package groupcoord
 //   - markerQueue.mu, under which the catalog is read
 //
-// clientTable.mu is a leaf. ProducerIDs.mu is independent of these, and is held while the controller allocates a block.
+// clientTable.mu, histories.mu and MarkerRecovery.mu are leaves. ProducerIDs.mu is independent of these, and is held
+// while the controller allocates a block.
 //
 // # Goroutines
 //
 // Besides those of the runtime, there is one for each request to another broker, with markers or for verification,
-// and one for each partition with an open transaction at the highest epoch.
+// and one while a transaction that this broker has inherited as a leader is open.
 package txncoord

@@ -1,6 +1,7 @@
 package txncoord
 
 import (
+	"fmt"
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kerr"
@@ -12,7 +13,6 @@ import (
 	"gregor/broker/txn"
 	"gregor/internal/invariants"
 	"gregor/internal/limits/backoff"
-	"gregor/internal/protocol"
 	"gregor/log"
 	"gregor/log/producer"
 )
@@ -143,9 +143,9 @@ func (d *delivery) subject() []any {
 
 // appendMarker ends a producer's transaction in a local partition. If it succeeds, w is told when the marker is
 // committed, which is also when read_committed consumers see it. only is nil unless the marker is for one hanging
-// transaction.
+// transaction, and reports whether the producer's state is still that of this transaction.
 func (c *Coordinator) appendMarker(
-	p *replica.Partition, m producer.Marker, only *protocol.HangingAbort, w coordinator.Waiter,
+	p *replica.Partition, m producer.Marker, only func(log.ProducerInfo) bool, w coordinator.Waiter,
 ) error {
 	if err := p.CheckLeader(); err != nil {
 		return err
@@ -160,8 +160,13 @@ func (c *Coordinator) appendMarker(
 		return err
 	}
 	err := p.Verifications.WriteMarker(m.ProducerID, func() error {
-		if only != nil && !stillHangs(p, m.ProducerID, *only) {
-			return kerr.InvalidTxnState
+		if only != nil {
+			if state, ok := p.Log.Producer(m.ProducerID); !ok || !only(state) {
+				return kerr.InvalidTxnState
+			}
+		} else if c.recovery.holdsMarker(p, m) {
+			// Apache Kafka's coordinators retry after this error too.
+			return fmt.Errorf("an earlier transaction of the producer may have lost its marker: %w", kerr.NotEnoughReplicas)
 		}
 		if p.Topic.Name == replica.OffsetsTopic {
 			return c.offsets.AppendMarker(p, m, w)

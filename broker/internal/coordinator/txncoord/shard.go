@@ -18,7 +18,8 @@ type shard struct {
 	// committing counts the commit markers in flight by producer id. The barrier guards it.
 	committing map[int64]int
 	// retired is filled by Load, and may be read once the shard is ready.
-	retired outcomes
+	retired   outcomes
+	histories histories
 }
 
 type slot = coordinator.Slot[*txn.Txn, txn.Instant, txn.Effects]
@@ -30,6 +31,7 @@ type receiver interface {
 
 func (c *Coordinator) newShard(l *coordinator.Log) *shard {
 	p := &shard{c: c, committing: map[int64]int{}, retired: outcomes{}}
+	p.histories.byID = map[string]*history{}
 	p.Shard = coordinator.NewShard(l, c.newTxn, p.apply)
 	return p
 }
@@ -38,6 +40,7 @@ func (c *Coordinator) newTxn(id string) *txn.Txn { return txn.New(id, &c.limits)
 
 // apply delivers the replies of an event and starts its writes. The slot is locked.
 func (p *shard) apply(s *slot, e txn.Effects) {
+	p.histories.observe(s.Machine())
 	e = p.beginCommits(s, e)
 	for _, r := range e.Replies {
 		if request, ok := r.To.(fromClient); ok && r.Err == nil {
@@ -73,7 +76,12 @@ func (p *shard) missingIDError() *kerr.Error {
 // would stay open in its partitions or end the wrong way.
 func (p *shard) Load(_ context.Context, stop func() bool) (int, error) {
 	all := make(map[string]*txn.Txn)
+	var next int64
 	_, err := p.Replay(stop, func(_ *batch.Header, rec *batch.Record) error {
+		if rec.Offset != next {
+			p.histories.noteGap()
+		}
+		next = rec.Offset + 1
 		id, ok, err := txn.ParseKey(rec.Key)
 		if err != nil || !ok {
 			return err
@@ -84,11 +92,13 @@ func (p *shard) Load(_ context.Context, stop func() bool) (int, error) {
 		if err := all[id].Replay(rec.Value); err != nil {
 			return err
 		}
+		p.histories.observe(all[id])
 		return p.retired.note(all[id], rec.Value)
 	})
 	if err != nil || stop() {
 		return 0, err
 	}
+	p.histories.loaded(p.Partition.Topic.Config().FlushMessages <= 1)
 	for id, t := range all {
 		if t.Exists() {
 			p.Restore(id, t).Event((*txn.Txn).Loaded)

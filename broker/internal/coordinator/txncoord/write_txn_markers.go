@@ -14,6 +14,7 @@ import (
 	"gregor/broker/internal/core/kafkaerr"
 	"gregor/broker/internal/replication/replica"
 	"gregor/internal/protocol"
+	"gregor/log"
 	"gregor/log/producer"
 	"gregor/wire"
 )
@@ -38,7 +39,7 @@ const (
 func (c *Coordinator) handleWriteTxnMarkers(_ context.Context, req api.Request) wire.Reply {
 	r := req.Body.(*kmsg.WriteTxnMarkersRequest)
 	resp := kmsg.NewPtrWriteTxnMarkersResponse()
-	p := &pendingMarkers{wake: req.Wake, resp: resp, only: protocol.AbortCondition(r)}
+	p := &pendingMarkers{wake: req.Wake, resp: resp, only: stillHangs(protocol.AbortCondition(r))}
 	denied := authorizeMarkers(req)
 	resp.Markers = make([]kmsg.WriteTxnMarkersResponseMarker, len(r.Markers))
 	for i := range r.Markers {
@@ -86,10 +87,14 @@ func (c *Coordinator) markTopic(
 	}
 }
 
-// stillHangs reports whether a producer's transaction in a partition is as an operator has seen it.
-func stillHangs(p *replica.Partition, producerID int64, seen protocol.HangingAbort) bool {
-	state, ok := p.Log.Producer(producerID)
-	return ok && seen == protocol.HangingAbort{StartOffset: state.TxnFirstOffset, LastSequence: state.LastSequence}
+// stillHangs returns the condition that a transaction is as an operator has seen it, or nil if seen is.
+func stillHangs(seen *protocol.HangingAbort) func(log.ProducerInfo) bool {
+	if seen == nil {
+		return nil
+	}
+	return func(state log.ProducerInfo) bool {
+		return *seen == protocol.HangingAbort{StartOffset: state.TxnFirstOffset, LastSequence: state.LastSequence}
+	}
 }
 
 // pendingMarkers is a WriteTxnMarkers that waits until its markers are committed and groups have applied theirs. The
@@ -98,7 +103,7 @@ type pendingMarkers struct {
 	wake    func()
 	resp    *kmsg.WriteTxnMarkersResponse
 	markers []*requestedMarker // in flight
-	only    *protocol.HangingAbort
+	only    func(log.ProducerInfo) bool
 
 	began           time.Time
 	followerTimeout time.Duration

@@ -1,6 +1,7 @@
 package command_test
 
 import (
+	"fmt"
 	"hash/crc32"
 	"strings"
 	"testing"
@@ -52,7 +53,6 @@ func TestTxnAbortHanging(t *testing.T) {
 	abort := []string{"abort", "-t", "orders", "-p", "0", "--start-offset", "0"}
 	txn.Previews(abort...)
 	txn.Prints("orders 0 0 77 0", "list", "--hanging")
-	txn.Fails("end it with gregor cluster txn abort", "commit", "-t", "orders", "-p", "0", "--start-offset", "0")
 	txn.Prints("Aborted", abort...)
 	txn.Prints("[]\n", "list", "--hanging", "--format", "json")
 	checkAborted(t, b)
@@ -60,9 +60,15 @@ func TestTxnAbortHanging(t *testing.T) {
 
 // No coordinator knows how this transaction ended, so the user decides, with the command that explain prints.
 func TestTxnCommitHanging(t *testing.T) {
+	for _, epoch := range []int16{0, protocol.HighestEpoch} {
+		t.Run(fmt.Sprint("epoch=", epoch), func(t *testing.T) { testCommitHanging(t, epoch) })
+	}
+}
+
+func testCommitHanging(t *testing.T, epoch int16) {
 	b := embedtest.StartBroker(t, "transaction.partition.verification.enable=false")
 	b.CreateTopic("orders", 1)
-	produceWithoutCoordinator(t, b, protocol.HighestEpoch)
+	produceWithoutCoordinator(t, b, epoch)
 
 	commit := []string{"commit", "--topic", "orders", "--partition", "0", "--start-offset", "0"}
 	explained := strings.Join(strings.Fields(b.Command(explain.Command).Output("txn")), " ")

@@ -8,6 +8,7 @@ import (
 	"gregor/broker/internal/operate/inspect/txnview"
 	"gregor/internal/problem"
 	"gregor/internal/problem/advice"
+	"gregor/internal/protocol"
 )
 
 // maxListed is how many groups, and how many transactions, get a problem of their own.
@@ -80,12 +81,11 @@ func transactionProblems(held []txnview.Transaction) (all []problem.Problem) {
 		}
 		if t.Status == txnview.Hanging {
 			p.Kind = problem.HangingTransaction
-			p.Cause = "a hanging transaction holds back read_committed consumers"
-			p.Fix = "abort it, which discards its records; no producer can end it any more"
-		}
-		if t.MayBeCommitted() {
 			p.Cause = "a hanging transaction that may have been committed holds back read_committed consumers"
-			p.Fix = "upgrade all brokers. If it stays, commit or abort it as gregor explain txn describes"
+			p.Fix = "if it stays, commit or abort it as gregor explain txn describes"
+			if t.ProducerEpoch == protocol.HighestEpoch {
+				p.Fix = "upgrade all brokers. If it stays, commit or abort it as gregor explain txn describes"
+			}
 			p.Command = "" // an abort could discard committed records
 		}
 		all = append(all, p)

@@ -273,10 +273,9 @@ func (p pin) transaction(status Status) Transaction {
 	}
 	if status == Hanging {
 		t.Command = abortHangingCommand(p)
-	}
-	t.Text = describeUncoordinated(t)
-	if t.MayBeCommitted() {
-		t.Text = describeDroppedMarker(t, commitHangingCommand(p))
+		t.Text = describeHanging(t, commitHangingCommand(p))
+	} else {
+		t.Text = describeUncoordinated(t)
 	}
 	if p.Loss != "" {
 		t.Text = "A transaction holds back " + heldRecords(t) + ". Its marker may be lost: " + p.Loss + "."

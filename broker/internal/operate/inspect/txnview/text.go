@@ -5,6 +5,7 @@ import (
 
 	"gregor/broker/internal/core/prose"
 	"gregor/broker/txn"
+	"gregor/internal/protocol"
 )
 
 // maxSentences limits the transactions that a summary describes.
@@ -83,24 +84,26 @@ func describeUncoordinated(t Transaction) string {
 			", until its marker is synced and on all in-sync replicas."
 	case t.ProducerID < 0:
 		return "A transaction holds back " + held + ". To see which one, you need READ on the topic."
-	case t.Status == Unknown:
-		return fmt.Sprintf("A transaction of producer %d holds back %s. "+
-			"It may be open or hanging: not every coordinator has answered.", t.ProducerID, held)
 	}
+	return fmt.Sprintf("A transaction of producer %d holds back %s. "+
+		"It may be open or hanging: not every coordinator has answered.", t.ProducerID, held)
+}
+
+func describeHanging(t Transaction, commit string) string {
 	idle := ""
 	if !t.Since.IsZero() {
 		idle = " Its latest record is " + prose.Duration(t.Age()) + " old."
 	}
-	return fmt.Sprintf("A hanging transaction of producer %d holds back %s.%s "+
-		"No coordinator knows it, so it stays open until you abort it.", t.ProducerID, held, idle)
-}
-
-func describeDroppedMarker(t Transaction, commit string) string {
-	return fmt.Sprintf("A hanging transaction of producer %d holds back %s. It has epoch %d, at which gregor 0.6 and "+
-		"earlier dropped the marker, so it may have been committed. Once all brokers are upgraded, it ends by itself "+
-		"if __transaction_state still has its outcome. If it stays, find out from the application how it ended. "+
-		"If it was aborted, abort it. If it was committed, run: %s",
-		t.ProducerID, heldRecords(t), t.ProducerEpoch, commit)
+	cause := "No coordinator knows it as open. If the partition has lost its marker, as in an unclean election, " +
+		"it may have been committed. It ends by itself within seconds if a coordinator can tell its outcome."
+	if t.ProducerEpoch == protocol.HighestEpoch {
+		cause = fmt.Sprintf("It has epoch %d, at which gregor 0.6 and earlier dropped the marker, so it may have been "+
+			"committed. Once all brokers are upgraded, it ends by itself if __transaction_state still has its outcome.",
+			t.ProducerEpoch)
+	}
+	return fmt.Sprintf("A hanging transaction of producer %d holds back %s.%s %s "+
+		"If it stays, find out from the application how it ended. Unless it was committed, abort it. "+
+		"If it was committed, run: %s", t.ProducerID, heldRecords(t), idle, cause, commit)
 }
 
 func heldRecords(t Transaction) string {

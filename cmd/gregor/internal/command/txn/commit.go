@@ -3,7 +3,6 @@ package txn
 import (
 	"context"
 	"errors"
-	"fmt"
 
 	"github.com/spf13/cobra"
 
@@ -11,16 +10,15 @@ import (
 	"gregor/cmd/gregor/internal/client/question"
 	"gregor/cmd/gregor/internal/term/usage"
 	"gregor/internal/admin/consequence"
-	"gregor/internal/protocol"
 )
 
 func commitCommand(s *admin.Session) *cobra.Command {
 	c := &cobra.Command{
 		Use:   "commit",
-		Short: "Commit a hanging transaction whose marker gregor 0.6 dropped",
-		Long: `Commits a hanging transaction with producer epoch 32767 in one partition. gregor
-0.6 and earlier dropped the markers of such a transaction. Brokers end it by
-themselves while __transaction_state has its outcome. If it stays, find out from
+		Short: "Commit a hanging transaction that has lost its marker",
+		Long: `Commits a hanging transaction in one partition. A partition can lose the marker
+of a transaction, as in an unclean election. Brokers end the transaction by
+themselves if its coordinator can tell the outcome. If it stays, find out from
 the application whether it was committed. If so, run this for each partition
 that txn list --hanging shows for its producer.`,
 		Example:           `  gregor cluster txn commit --topic orders --partition 0 --start-offset 1200`,
@@ -42,11 +40,6 @@ func commitHanging(ctx context.Context, s *admin.Session, at location) error {
 	shown, err := selectHanging(ctx, s, at)
 	if err != nil {
 		return err
-	}
-	if shown.ProducerEpoch != protocol.HighestEpoch {
-		return fmt.Errorf("the transaction at offset %d of %s-%d has producer epoch %d, and only one with epoch %d can "+
-			"be committed here; end it with gregor cluster txn abort",
-			at.StartOffset, at.Topic, at.Partition, shown.ProducerEpoch, protocol.HighestEpoch)
 	}
 	plan := []openInLog{shown}
 	return s.Execute(ctx, admin.Change{

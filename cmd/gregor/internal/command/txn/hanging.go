@@ -161,15 +161,11 @@ func abortHanging(ctx context.Context, s *admin.Session, at location) error {
 	if err != nil {
 		return err
 	}
-	var warnings []string
-	if shown.ProducerEpoch == protocol.HighestEpoch {
-		warnings = append(warnings, protocol.MayBeCommittedWarning)
-	}
 	plan := []openInLog{shown}
 	return s.Execute(ctx, admin.Change{
 		Plan:         plan,
 		Show:         hangingTable(plan),
-		Warnings:     warnings,
+		Warnings:     []string{protocol.MayBeCommittedWarning},
 		Consequences: admin.Consequences(consequence.AbortTransaction),
 		Question:     "Abort this hanging transaction?",
 		Apply: func(ctx context.Context) error {

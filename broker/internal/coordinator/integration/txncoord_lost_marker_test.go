@@ -1,0 +1,279 @@
+package integration_test
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/twmb/franz-go/pkg/kerr"
+	"github.com/twmb/franz-go/pkg/kgo"
+	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"gregor/broker/internal/replication/replica"
+	"gregor/broker/internal/testkit/brokertest"
+	"gregor/broker/internal/testkit/kafkatest"
+	"gregor/internal/testkit/waittest"
+	"gregor/log/batch"
+)
+
+// lossyCluster has its coordinators on broker 0, and topic out on brokers 1 and 2.
+type lossyCluster struct {
+	*brokertest.Cluster
+	t testing.TB
+}
+
+func startLossy(t testing.TB) lossyCluster {
+	c := brokertest.NewCluster(t, 3, "transaction.state.log.min.isr", "1").OnZooKeeper().StartAll()
+	c.CreateTopic(replica.TransactionsTopic, []int32{0}, "cleanup.policy", "compact")
+	c.CreateTopic(replica.OffsetsTopic, []int32{0}, "cleanup.policy", "compact")
+	c.CreateTopic("out", []int32{1, 2}, "min.insync.replicas", "1")
+	c.CreateTopic("other", []int32{0})
+	c.WaitForISR("out", 0, 1, 2)
+	return lossyCluster{c, t}
+}
+
+// stopFollower begins the part of the log that will be lost.
+func (c lossyCluster) stopFollower() {
+	c.Brokers[2].Kill()
+	c.WaitForISR("out", 0, 1)
+}
+
+// loseEnd replaces the leader with the follower.
+func (c lossyCluster) loseEnd() {
+	c.Brokers[1].Kill()
+	c.Start(2)
+	elect := kmsg.NewPtrElectLeadersRequest()
+	elect.ElectionType, elect.Topics = 1, []kmsg.ElectLeadersRequestTopic{{Topic: "out", Partitions: []int32{0}}}
+	waittest.Until(c.t, func() error {
+		kafkatest.Do[*kmsg.ElectLeadersResponse](c.Controller().Dial(), 2, elect)
+		return c.Brokers[2].Partition("out", 0).CheckLeader()
+	})
+}
+
+// write adds a record to the producer's transaction, and retries as a client would.
+func (c lossyCluster) write(p *kafkatest.TxnClient, topic string) {
+	c.t.Helper()
+	version := int16(12)
+	if !p.Version2 {
+		version = 9
+		kafkatest.WantCode(c.t, "add", p.AddPartitions(topic, 0), nil)
+	}
+	sender := *p
+	sender.Client = c.Leader(topic, 0).Dial()
+	waittest.Until(c.t, func() error { return kerr.ErrorForCode(sender.Write(version, topic, 0, "a")) })
+}
+
+// end ends the producer's transaction, and waits for its markers.
+func (c lossyCluster) end(p *kafkatest.TxnClient, commit bool) {
+	c.t.Helper()
+	kafkatest.WantCode(c.t, "end", p.End(commit), nil)
+	waittest.For(c.t, func() bool { return !isEnding(p.Client) })
+}
+
+// wantOutcomes waits until no transaction is open in out, and compares the outcomes of those that begin at the offsets.
+func (c lossyCluster) wantOutcomes(committed map[int64]bool) {
+	c.t.Helper()
+	leader := c.Leader("out", 0)
+	stored := leader.Partition("out", 0).Log
+	waittest.Until(c.t, func() error { return waittest.Equal(stored.LastStable(), stored.EndOffset()) })
+	for first, want := range committed {
+		r := kafkatest.FetchRequest("out", 0, first, 0)
+		r.IsolationLevel = 1
+		got := kafkatest.Do[*kmsg.FetchResponse](leader.Dial(), 12, r).Topics[0].Partitions[0]
+		begins := func(a kmsg.FetchResponseTopicPartitionAbortedTransaction) bool { return a.FirstOffset == first }
+		if got.ErrorCode != 0 || slices.ContainsFunc(got.AbortedTransactions, begins) == want {
+			c.t.Errorf("offset %d: error %d, aborted %+v; want committed=%v",
+				first, got.ErrorCode, got.AbortedTransactions, want)
+		}
+	}
+}
+
+// withLostMarker runs a test for each version and outcome of a transaction at offset 0, whose marker only the leader has.
+func withLostMarker(t *testing.T, test func(c lossyCluster, p *kafkatest.TxnClient, commit bool)) {
+	for _, version := range []int{1, 2} {
+		for _, commit := range []bool{true, false} {
+			brokertest.Subtest(t, fmt.Sprintf("version=%d_commit=%v", version, commit), func(t testing.TB) {
+				c := startLossy(t)
+				p := c.Brokers[0].Dial().InitTxn("t", version == 2)
+				c.write(p, "out")
+				c.stopFollower()
+				c.end(p, commit)
+				test(c, p, commit)
+			})
+		}
+	}
+}
+
+func TestLostMarkerIsWrittenAgain(t *testing.T) {
+	withLostMarker(t, func(c lossyCluster, _ *kafkatest.TxnClient, commit bool) {
+		c.loseEnd()
+		c.wantOutcomes(map[int64]bool{0: commit})
+	})
+}
+
+func TestLostMarkerOutlastsLaterTransactionsAndTheCoordinator(t *testing.T) {
+	withLostMarker(t, func(c lossyCluster, p *kafkatest.TxnClient, commit bool) {
+		if !p.Version2 {
+			p = p.InitTxn("t", false)
+		}
+		c.write(p, "out")
+		c.end(p, !commit)
+		c.Brokers[0].Stop()
+		c.Start(0)
+		c.loseEnd()
+		c.wantOutcomes(map[int64]bool{0: commit})
+	})
+}
+
+func TestNextTransactionDoesNotAdoptOneWithALostMarker(t *testing.T) {
+	withLostMarker(t, func(c lossyCluster, p *kafkatest.TxnClient, commit bool) {
+		if !p.Version2 {
+			p = p.InitTxn("t", false)
+		}
+		c.loseEnd()
+		c.write(p, "out")
+		next := c.Brokers[2].Partition("out", 0).Log.EndOffset() - 1
+		c.end(p, !commit)
+		c.wantOutcomes(map[int64]bool{0: commit, next: !commit})
+	})
+}
+
+// The next marker is already waiting for a leader when the follower is elected.
+func TestNextMarkerDoesNotEndATransactionWithALostMarker(t *testing.T) {
+	withLostMarker(t, func(c lossyCluster, p *kafkatest.TxnClient, commit bool) {
+		if !p.Version2 {
+			p = p.InitTxn("t", false)
+		}
+		c.write(p, "out")
+		c.Brokers[1].Kill()
+		kafkatest.WantCode(c.t, "end", p.End(!commit), nil)
+		c.loseEnd()
+		waittest.For(c.t, func() bool { return !isEnding(p.Client) })
+		c.wantOutcomes(map[int64]bool{0: commit})
+	})
+}
+
+// All three transactions are in one question, so the end of the last shows that the others have been judged.
+func TestLostMarkerIsNotGuessed(t *testing.T) {
+	brokertest.Run(t, func(t testing.TB) {
+		c := startLossy(t)
+		client := c.Brokers[0].Dial()
+		mixed, running := client.InitTxn("mixed", false), client.InitTxn("running", false)
+		known := client.InitTxn("known", false)
+		c.write(running, "other")
+		c.end(running, true)
+		for _, p := range []*kafkatest.TxnClient{mixed, running, known} {
+			c.write(p, "out")
+		}
+		c.stopFollower()
+		c.end(known, true)
+		c.end(mixed, false)
+		c.write(mixed, "other")
+		c.end(mixed, true)
+		c.loseEnd()
+
+		stored := c.Brokers[2].Partition("out", 0).Log
+		waittest.For(t, func() bool { return !stored.HasOpenTxn(known.Producer.ID, known.Producer.Epoch) })
+		if open := stored.OpenTransactions(); len(open) != 2 {
+			t.Errorf("the open transactions are %+v, want those at offsets 0 and 1", open)
+		}
+	})
+}
+
+// Compaction has removed the beginning of one epoch, which may have had a transaction that was aborted.
+func TestLostMarkerIsNotGuessedFromPartOfAnEpoch(t *testing.T) {
+	brokertest.Run(t, func(t testing.TB) {
+		dir := t.TempDir()
+		b, _ := brokertest.StartTxns(t, dir, lastEpochSettings()...)
+		for i, id := range []string{"part", "whole"} {
+			p := leaveOpen(b, "out", batch.Producer{ID: int64(5000 + i)})
+			states := []kmsg.TransactionState{kmsg.TransactionStateOngoing, kmsg.TransactionStateCompleteCommit}
+			if id == "whole" {
+				states = slices.Insert(states, 0, kmsg.TransactionStateEmpty)
+			}
+			for _, state := range states {
+				v := kmsg.NewTxnMetadataValue()
+				v.ProducerID, v.State, v.LastUpdateTimestamp = p.Producer.ID, state, kafkatest.NowMillis()
+				storeState(b, id, v.AppendTo(nil))
+			}
+		}
+		b.Stop()
+		b, _ = brokertest.StartTxns(t, dir, lastEpochSettings()...)
+
+		for _, topic := range []string{"out", replica.OffsetsTopic} {
+			stored := b.Partition(topic, 0).Log
+			waittest.For(t, func() bool { return !stored.HasOpenTxn(5001, 0) })
+			if !stored.HasOpenTxn(5000, 0) {
+				t.Errorf("%s: the transaction of producer 5000 has been ended", topic)
+			}
+		}
+	})
+}
+
+func (c lossyCluster) client(options ...kgo.Opt) *kgo.Client {
+	options = append(options, kgo.SeedBrokers(c.Brokers[0].Addr()), kgo.MetadataMinAge(50*time.Millisecond))
+	return brokertest.NewClient(c.t, options...)
+}
+
+// wantValues reads out as a read_committed consumer, up to the last wanted value.
+func (c lossyCluster) wantValues(want ...string) {
+	c.t.Helper()
+	consumer := c.client(kgo.ConsumeTopics("out"), kgo.FetchIsolationLevel(kgo.ReadCommitted()))
+	ctx, cancel := context.WithTimeout(c.t.Context(), time.Minute)
+	defer cancel()
+	var got []string
+	for !slices.Contains(got, want[len(want)-1]) && ctx.Err() == nil {
+		consumer.PollFetches(ctx).EachRecord(func(r *kgo.Record) { got = append(got, string(r.Value)) })
+	}
+	if !slices.Equal(got, want) {
+		c.t.Errorf("read %s, want %s", strings.Join(got, " "), strings.Join(want, " "))
+	}
+}
+
+func produceValue(t testing.TB, client *kgo.Client, value string) error {
+	return client.ProduceSync(t.Context(), &kgo.Record{Topic: "out", Value: []byte(value)}).FirstErr()
+}
+
+func TestIdempotentProducerContinuesAfterLostBatches(t *testing.T) {
+	brokertest.Run(t, func(t testing.TB) {
+		c := startLossy(t)
+		client := c.client()
+		brokertest.Must(t, produceValue(t, client, "kept"))
+		c.stopFollower()
+		brokertest.Must(t, produceValue(t, client, "lost1"), produceValue(t, client, "lost2"))
+		c.loseEnd()
+		brokertest.Must(t, produceValue(t, client, "new1"), produceValue(t, client, "new2"))
+		c.wantValues("kept", "new1", "new2")
+	})
+}
+
+func TestTransactionalProducerContinuesAfterLostBatches(t *testing.T) {
+	brokertest.Run(t, func(t testing.TB) {
+		c := startLossy(t)
+		client, ctx := c.client(kgo.TransactionalID("t")), t.Context()
+		brokertest.Must(t, client.BeginTransaction(), produceValue(t, client, "kept"))
+		c.stopFollower()
+		brokertest.Must(t, client.EndTransaction(ctx, kgo.TryCommit))
+		brokertest.Must(t, client.BeginTransaction(), produceValue(t, client, "lost"))
+		brokertest.Must(t, client.EndTransaction(ctx, kgo.TryCommit))
+		coordinator := c.Brokers[0].Dial()
+		waittest.For(t, func() bool { return !isEnding(coordinator) })
+		c.loseEnd()
+		c.wantOutcomes(map[int64]bool{0: true})
+
+		// On ZooKeeper the client keeps its epoch between transactions, so it notices the lost batch.
+		brokertest.Must(t, client.BeginTransaction())
+		if err := produceValue(t, client, "rejected"); !errors.Is(err, kerr.OutOfOrderSequenceNumber) {
+			t.Fatalf("the write after a lost batch: %v, want OUT_OF_ORDER_SEQUENCE_NUMBER", err)
+		}
+		client.Close() // the error is fatal to this client
+		client = c.client(kgo.TransactionalID("t"))
+		brokertest.Must(t, client.BeginTransaction(), produceValue(t, client, "new"))
+		brokertest.Must(t, client.EndTransaction(ctx, kgo.TryCommit))
+		c.wantValues("kept", "new")
+	})
+}
