@@ -65,6 +65,8 @@ type pin struct {
 	IdleMillis  int64
 	// Loss describes the missing offsets that may have had the marker.
 	Loss string
+	// LostEnd is set if the log has lost its end since the first record, and has skipped the lost offsets.
+	LostEnd bool
 }
 
 func (c Config) pinnedPartitions(_ context.Context, req api.Request, scope Scope) (a leaderAnswer, _ error) {
@@ -135,6 +137,7 @@ func findPin(l *log.Log, now time.Time) (pin, bool) {
 		found.Loss = err.Error()
 	}
 	waiting := l.Tier().Skips().Count(stable, high)
+	found.LostEnd = waiting < high-stable
 	found.Partition = Partition{LastStable: stable, HighWatermark: high, Waiting: waiting, Later: open}
 	return found, l.LastStable() == stable
 }

@@ -219,6 +219,7 @@ func join(pins []pin, found []coordinated) (held []Transaction, unclaimed []pin)
 		}
 	}
 	partitions := make([][]Partition, len(found))
+	lostEnd := make([]bool, len(found))
 	for _, p := range pins {
 		switch i, owned := owners[key{p.Producer.ID, nameOf(p.Partition)}]; {
 		case p.Hidden, p.Loss != "":
@@ -227,14 +228,20 @@ func join(pins []pin, found []coordinated) (held []Transaction, unclaimed []pin)
 			held = append(held, p.transaction(Replicating))
 		case owned:
 			partitions[i] = append(partitions[i], p.Partition)
+			lostEnd[i] = lostEnd[i] || p.LostEnd
 		default:
 			unclaimed = append(unclaimed, p)
 		}
 	}
 	for i, t := range found {
-		if len(partitions[i]) > 0 {
-			held = append(held, t.transaction(partitions[i]))
+		if len(partitions[i]) == 0 {
+			continue
 		}
+		one := t.transaction(partitions[i])
+		if lostEnd[i] {
+			one.Text += " " + lostEndCaveat
+		}
+		held = append(held, one)
 	}
 	return held, unclaimed
 }

@@ -2,9 +2,11 @@ package txnview
 
 import (
 	"encoding/json"
+	"strings"
 	"testing"
 
 	"gregor/broker/internal/core/relay"
+	"gregor/broker/txn"
 )
 
 func TestOlderCoordinatorProvesNoHangingTransaction(t *testing.T) {
@@ -19,6 +21,16 @@ func TestOlderCoordinatorProvesNoHangingTransaction(t *testing.T) {
 		broker, user := search{ledHere: true}, search{}
 		if broker.complete(broker.sum(replies)) != proves || !user.complete(user.sum(replies)) {
 			t.Errorf("wrong verdict on %s", answer)
+		}
+	}
+}
+
+func TestRunningTransactionMayHoldEarlierRecordsAfterALostEnd(t *testing.T) {
+	running := []coordinated{{ID: []byte("t"), State: txn.Ongoing, Partitions: []TopicPartition{{Topic: "out"}}}}
+	for _, lostEnd := range []bool{false, true} {
+		held, _ := join([]pin{{Partition: Partition{Topic: "out"}, LostEnd: lostEnd}}, running)
+		if len(held) != 1 || strings.Contains(held[0].Text, lostEndCaveat) != lostEnd {
+			t.Errorf("with lostEnd=%v, got %+v", lostEnd, held)
 		}
 	}
 }

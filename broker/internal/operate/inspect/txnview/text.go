@@ -11,6 +11,10 @@ import (
 // maxSentences limits the transactions that a summary describes.
 const maxSentences = 5
 
+// lostEndCaveat is added to a running transaction, which the log cannot tell from an earlier one without a marker.
+const lostEndCaveat = "A partition has lost the end of its log, so the held records may include those of an earlier " +
+	"transaction that was committed or aborted. They would get the outcome of this one."
+
 func summarize(r Report) []string {
 	if len(r.Transactions) == 0 {
 		if len(r.Silent) > 0 {
