@@ -22,7 +22,7 @@ func unsupervised() map[string][]string {
 		},
 		"their result is checked: the ISR, the copied offsets, the damage that remains, the transactions that hang": {
 			"replication/isrchange:checkFollowers", "mirror/fetcher",
-			"integrity/scrub:runRetries", "integrity/scrub:runSuspects", "coordinator/txncoord:recoverPartition",
+			"integrity/scrub:runRetries", "integrity/scrub:runSuspects", "coordinator/txncoord:run",
 		},
 		"they serve requests, whose clients get the error": {
 			"controlplane/activecontroller:askForLogs", "coordinator:run", "mirror/control:askController", "operate/console",

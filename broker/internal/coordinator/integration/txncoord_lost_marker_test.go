@@ -92,7 +92,7 @@ func (c lossyCluster) wantOutcomes(committed map[int64]bool) {
 	}
 }
 
-// withLostMarker runs a test for each version and outcome of a transaction at offset 0, whose marker only the leader has.
+// withLostMarker runs a test for each version and outcome of a transaction at offset 0. Only the leader has its marker.
 func withLostMarker(t *testing.T, test func(c lossyCluster, p *kafkatest.TxnClient, commit bool)) {
 	for _, version := range []int{1, 2} {
 		for _, commit := range []bool{true, false} {

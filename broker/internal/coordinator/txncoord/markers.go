@@ -166,7 +166,7 @@ func (c *Coordinator) appendMarker(
 			}
 		} else if c.recovery.holdsMarker(p, m) {
 			// Apache Kafka's coordinators retry after this error too.
-			return fmt.Errorf("an earlier transaction of the producer may have lost its marker: %w", kerr.NotEnoughReplicas)
+			return fmt.Errorf("an earlier transaction may have lost its marker: %w", kerr.NotEnoughReplicas)
 		}
 		if p.Topic.Name == replica.OffsetsTopic {
 			return c.offsets.AppendMarker(p, m, w)
