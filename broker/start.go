@@ -10,7 +10,6 @@ import (
 	"gregor/broker/internal/registry"
 	"gregor/broker/internal/security/acl/authorizer"
 	"gregor/broker/internal/security/sasl/tokens"
-	"gregor/log/logdir"
 )
 
 // ErrStarted is returned by a second Start, and by a Start after Shutdown.
@@ -30,7 +29,7 @@ func (b *instance) Start(ctx context.Context) error {
 	s := new(services)
 	for _, step := range b.startSteps() {
 		if err := step(ctx, s); err != nil {
-			b.closeAll(ctx, (*logdir.Set).Close)
+			b.closeAll(ctx, b.closeLogs)
 			b.closeMonitor()
 			return err
 		}
@@ -56,6 +55,7 @@ func (b *instance) startSteps() []step {
 		b.prepareRefill,
 		b.openStore,
 		b.checkDrill,
+		b.findShortLogs,
 		b.createFileWatcher,
 
 		// Build the areas. The server takes two steps: the control plane must not change topics before the stored
@@ -79,6 +79,7 @@ func (b *instance) startSteps() []step {
 		// All routes and observers are in place, so the broker can be given partitions and requests.
 		b.listen,
 		b.rememberProtection,
+		b.continueShortLogs,
 		b.joinCluster,
 		b.startMirrorControl,
 		b.startBackup,
@@ -133,6 +134,7 @@ func (b *instance) serve(_ context.Context, s *services) error {
 	s.records.unfinished.Start(b.jobs)
 	b.onStop(s.records.unfinished.Stop)
 	b.onStop(s.inspection.backlog.Start(b.jobs))
+	b.onStop(s.inspection.losses.Start(b.jobs))
 	b.maintenance.Start(b.store.Dirs)
 	s.tiered.service.Start()
 	s.mirror.Start()

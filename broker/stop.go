@@ -10,6 +10,7 @@ import (
 
 	"gregor/broker/internal/backup"
 	"gregor/broker/internal/integrity/repair"
+	"gregor/broker/internal/replication/lostend"
 	"gregor/internal/invariants"
 	"gregor/log/logdir"
 )
@@ -24,6 +25,7 @@ type lifecycle struct {
 	stops    []func()              // see onStop
 	handOver func(context.Context) // the controlled shutdown; nil outside a cluster
 	backups  *backup.Service       // flushed by a clean stop; may be nil
+	lostEnds *lostend.Keeper       // told of a clean stop; nil until the logs are open
 	stop     sync.Once             // closes everything but the health checks
 	end      sync.Once             // closes the health checks and done
 	done     chan struct{}
@@ -47,12 +49,21 @@ func (b *instance) Done() <-chan struct{} { return b.life.done }
 
 func (b *instance) Shutdown(ctx context.Context) error {
 	return b.shutdown(ctx, func(dirs *logdir.Set) error {
-		if err := dirs.Close(); err != nil {
+		if err := b.closeLogs(dirs); err != nil {
 			return err
 		}
 		b.life.salvages.Apply(b.fs, b.logger)
 		return nil
 	})
+}
+
+// closeLogs syncs and closes the logs, as every stop but kill does.
+func (b *instance) closeLogs(dirs *logdir.Set) error {
+	if err := dirs.Close(); err != nil {
+		return err
+	}
+	b.life.lostEnds.LogsClosed()
+	return nil
 }
 
 // kill implements testhook.Kill.
@@ -109,7 +120,7 @@ func (b *instance) halt(cause error) {
 func (b *instance) stopNow() {
 	now, cancel := context.WithCancel(context.Background())
 	cancel()
-	if err := b.stopServing(now, (*logdir.Set).Close); err != nil && !errors.Is(err, context.Canceled) {
+	if err := b.stopServing(now, b.closeLogs); err != nil && !errors.Is(err, context.Canceled) {
 		b.logger.Error("the stop was not clean", "error", err)
 	}
 }

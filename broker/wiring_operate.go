@@ -10,6 +10,7 @@ import (
 	"gregor/broker/internal/operate/inspect"
 	"gregor/broker/internal/operate/inspect/brokerview"
 	"gregor/broker/internal/operate/inspect/debugview"
+	"gregor/broker/internal/operate/inspect/lossview"
 	"gregor/broker/internal/operate/inspect/refusalview"
 	"gregor/broker/internal/operate/monitoring"
 	"gregor/broker/internal/records/unfinished"
@@ -25,6 +26,7 @@ type inspectionParts struct {
 	problems      *brokerview.Reporter
 	tiered        *remotelog.Reporter
 	backlog       *unfinished.Watcher
+	losses        *lossview.View
 	searchedBytes atomic.Int64 // read by searches for records
 }
 
@@ -68,6 +70,7 @@ func (b *instance) startInspection(ctx context.Context, s *services) error {
 		Store: s.tiered.store, Service: s.tiered.service, Reader: s.tiered.reader}
 	b.checks.Add(s.inspection.tiered.Problems)
 	s.inspection.backlog = b.watchBacklog(s, questions)
+	s.inspection.losses = b.viewLosses(s, questions)
 	refusals := refusalview.Config{NodeID: b.store.NodeID, Log: b.refusals, Catalog: b.replicas.Catalog(), Now: b.now}
 	refusalview.Register(questions, refusals)
 	b.checks.Add(refusals.Problems)

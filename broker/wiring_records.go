@@ -99,6 +99,7 @@ func (b *instance) serveLogOffsets(s *services) {
 	handler := logoffsets.New(catalog, b.store.Dirs, trimmed, b.logger)
 	handler.Workspace, handler.Settings = b.newWorkspace(), b.settings.Current
 	handler.BeforeDelete = s.records.unfinished.Watch
+	handler.KeepStart = b.life.lostEnds.KeepStart
 	handler.BeforeLookup = fetch.NoteOffsetLookup
 	handler.MayBeReplaced = func() bool { return s.replication.heartbeats.MayBeReplaced() }
 	b.router.Add(logend.Serve(catalog, transfer.Serve(catalog, handler.Routes()))...)

@@ -29,6 +29,7 @@ func (b *instance) answerRepairs(_ context.Context, s *services) error {
 			problem.DamagedSegment.Name:  s.storage.scrubber.Damage(b.life.salvages.Choice),
 			problem.DisputedRecords.Name: s.replication.fetchers.Disputes,
 			problem.PartitionsLost.Name:  b.store.LostPartitionsItems,
+			problem.RecordsLost.Name:     s.inspection.losses.Items,
 			problem.SettingsLost.Name:    b.store.LostSettingsItems,
 			problem.UnreadDeleted.Name:   s.inspection.backlog.LossItems,
 			problem.UnservedLogs.Name:    b.store.Ledger.UnservedItems,

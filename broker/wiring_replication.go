@@ -52,7 +52,7 @@ func (b *instance) startReplication(_ context.Context, s *services) error {
 	b.onStop(s.controlPlane.member.Leave, repairer.Stop)
 	s.replication.fetchers = b.startFetchers(fence, repairer, s)
 	if refiller := s.tiered.refiller; refiller != nil {
-		b.onStop(refiller.Follow(b.replicas, b.jobs))
+		b.onStop(refiller.Follow(b.life.lostEnds, b.jobs))
 	}
 	cut := isolation.Config{
 		Cluster: b.cluster, Heartbeats: s.replication.heartbeats, Tree: session, Replicas: b.replicas,
@@ -144,6 +144,7 @@ func (b *instance) startFetchers(fence *controlapi.Fence, repairer *repair.Repai
 		DiskAlarm:   s.storage.diskAlarm,
 		AdmitCopy:   s.storage.disks.AdmitCopy,
 		StartMoved:  b.maintenance.StartMoved,
+		CaughtUp:    b.life.lostEnds.CaughtUp,
 		Arbiter:     repairer,
 		Keeper:      b.store.Ledger,
 		Jobs:        b.jobs,

@@ -121,6 +121,7 @@ func (b *instance) followSettings() {
 		b.store.Dirs.SetParallel(b.settings.RecoveryThreads())
 	})
 	b.settings.OnChange(b.replicas.ApplySettings)
+	b.settings.OnChange(b.life.lostEnds.SettingsChanged)
 	b.settings.OnChange(b.maintenance.ConfigChanged)
 	b.replicas.Observe(replica.Observer{
 		TopicAdded:    func(t *replica.Topic, _ bool) { b.maintenance.TopicAdded(t) },

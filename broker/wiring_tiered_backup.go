@@ -35,7 +35,6 @@ func (b *instance) startBackup(_ context.Context, s *services) error {
 		s.tiered.refiller.Backups.Store(s.tiered.backups)
 	}
 	b.life.backups = s.tiered.backups
-	b.checks.Add(s.tiered.backups.Problems)
 	b.onStop(s.tiered.backups.Stop)
 	b.testHook.Visit(&s.tiered.backups)
 	return nil
@@ -49,7 +48,6 @@ func (b *instance) prepareRefill(_ context.Context, s *services) error {
 	newRefiller := func() *refill.Refiller { // Tree and Dirs are not open yet
 		return &refill.Refiller{
 			Store: s.tiered.bucket, Tree: b.store.Tree, Dirs: b.store.Dirs, Settings: b.settings.Current, Logger: b.logger,
-			Now: b.clock.Now,
 		}
 	}
 	b.store.NotBackedUp = func(ctx context.Context, logs []logdir.Spec) ([]logdir.Spec, error) {

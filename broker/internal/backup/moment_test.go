@@ -49,14 +49,9 @@ func TestFormatsBesideTheIndex(t *testing.T) {
 	if got := ends.encode(); string(got) != "0123456789abcdef\x04\x00\xd8\x04" || !reflect.DeepEqual(decodeEnds(got), ends) {
 		t.Errorf("the ends are stored as %q, and read as %v", got, decodeEnds(got))
 	}
-	for want, value := range map[string]any{
-		`{"restore":1,"segments":[{"key":"k","keep_below":2}]}`: leftovers{1, []Leftover{{"k", 2}}},
-		`{"topic":"t","topic_id":"id","partition":1,"leader_epoch":2,"time":"1970-01-01T01:00:00Z","offset":3,` +
-			`"moment":"1970-01-01T00:00:00Z"}`: LossReport{Partition{"t", "id", 1}, 2, hour(1), 3, hour(0)},
-	} {
-		if got, err := json.Marshal(value); string(got) != want {
-			t.Errorf("got %s, %v; want %s", got, err, want)
-		}
+	const want = `{"restore":1,"segments":[{"key":"k","keep_below":2}]}`
+	if got, err := json.Marshal(leftovers{1, []Leftover{{"k", 2}}}); string(got) != want {
+		t.Errorf("got %s, %v; want %s", got, err, want)
 	}
 }
 

@@ -14,7 +14,6 @@ import (
 
 	"gregor/broker/config"
 	"gregor/broker/internal/coordinator/txncoord"
-	"gregor/broker/internal/core/health"
 	"gregor/broker/internal/core/jobs"
 	"gregor/broker/internal/core/relay"
 	"gregor/broker/internal/core/setting"
@@ -78,7 +77,6 @@ type Service struct {
 	stalled                 atomic.Pointer[time.Timer] // ends a flush
 	reportedAt              atomic.Int64               // of Config.Progress, in Unix milliseconds
 	reports                 damageReports
-	losses                  health.Latest
 	phase                   atomic.Int32
 	writes                  writeGate
 	flushes                 chan flushRequest
@@ -210,11 +208,9 @@ func (s *Service) attempt(ctx context.Context, final bool) error {
 		s.dropRecorder()
 		s.job.Forget()
 		s.pruning.Forget()
-		s.losses.Set(nil)
 		return kerr.NotController
 	}
 	return s.job.Do(ctx, func(ctx context.Context) error {
-		_ = s.reviewLosses(ctx) // the round reports a tree that fails
 		if err := s.chooseScope(ctx); err != nil {
 			s.due = time.Now().Add(s.retry.Next(firstRetry, s.interval()))
 			return err

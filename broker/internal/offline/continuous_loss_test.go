@@ -16,6 +16,7 @@ import (
 	"gregor/broker/internal/backup"
 	"gregor/broker/internal/backup/restore"
 	"gregor/broker/internal/core/health"
+	"gregor/broker/internal/operate/inspect/lossview"
 	"gregor/broker/internal/testkit/brokertest"
 	"gregor/broker/internal/testkit/kafkatest"
 	"gregor/broker/internal/testkit/memstore"
@@ -28,6 +29,7 @@ func (s *site) lostRecords(controller *brokertest.Broker) (text string) {
 	for range 2 {
 		waittest.For(s.TB, func() bool { return brokertest.Part[*backup.Service](controller).Flush(s.Context()) == nil })
 	}
+	s.must(brokertest.Part[*lossview.View](controller).Review(s.Context()))
 	for _, p := range brokertest.Part[*health.Checks](controller).Problems() {
 		if p.Kind.Name == "records_lost" {
 			text += p.String()

@@ -19,6 +19,7 @@
 //
 //	transfer  replicates acknowledged records before a planned change of leader
 //	liveness  notices killed and silent brokers before their sessions end
+//	lostend   keeps a log that has lost its end from giving its offsets to other records
 //	logend    asks replicas where their logs end, before an election
 //
 // Package integration tests all of these in running brokers.

@@ -37,7 +37,8 @@ var machinePlaces = []string{
 	"/admin", "/config/changes", "/isr_change_notification", "/log_dir_event_notification", "/kafka-acl-changes",
 	"/kafka-acl-extended-changes", "/delegation_token/token_changes", "/gregor/automatic-moves", "/gregor/deleted-topics",
 	// What it knows about its replicas.
-	"/gregor/elr-epoch", "/gregor/ledger", "/gregor/log-dir-counts", "/gregor/runs", "/gregor/unread-losses",
+	"/gregor/bounds", "/gregor/elr-epoch", "/gregor/ledger", "/gregor/log-dir-counts", "/gregor/losses", "/gregor/runs",
+	"/gregor/unread-losses",
 	// Its links and its bucket.
 	"/gregor/mirrors", "/gregor/backup", "/gregor/refill-", "/gregor/remote-store",
 	// Where its data came from, or went.

@@ -10,7 +10,7 @@ import (
 	"gregor/broker/config"
 	"gregor/broker/internal/backup"
 	"gregor/broker/internal/backup/extents"
-	"gregor/broker/internal/backup/seed"
+	"gregor/broker/internal/replication/lostend"
 	"gregor/broker/meta"
 	"gregor/internal/protocol"
 )
@@ -130,5 +130,5 @@ func (r *topicReader) plan(ctx context.Context, b *backup.Backup) error {
 
 // nextOffset returns that of the first new record in a partition of a topic that gets its old name.
 func (r *topicReader) nextOffset(partition int32) int64 {
-	return seed.Beyond(r.reached.Ends[partition])
+	return lostend.Beyond(r.reached.Ends[partition])
 }

@@ -15,34 +15,30 @@ import (
 	"gregor/broker/internal/backup/extents"
 	"gregor/broker/internal/backup/seed"
 	"gregor/broker/internal/core/jobs"
-	"gregor/broker/internal/core/metatree"
 	"gregor/broker/internal/core/setting"
 	"gregor/broker/internal/replication/logend"
+	"gregor/broker/internal/replication/lostend"
 	"gregor/broker/internal/replication/replica"
 	"gregor/log"
 	"gregor/log/batch"
 	"gregor/log/logdir"
 )
 
-// elected is a replica whose leadership waits.
+// elected is a replica whose leadership waits until done is called.
 type elected struct {
-	partition *replica.Partition
-	follower  *log.Follower
-	epoch     int32
+	replica.Delayed
+	done func()
 }
 
-// Follow delays the leaderships that come from unclean elections until their logs have what the bucket has. It must be
-// called before the broker joins its cluster.
-func (r *Refiller) Follow(replicas *replica.Manager, supervisor *jobs.Supervisor) (stop func()) {
-	wake := make(chan struct{}, 1)
-	replicas.DelayUncleanLeaders(func(p *replica.Partition, f *log.Follower, epoch int32) {
+// Follow gives the replicas that are elected uncleanly what the bucket has, before they lead. It must be called before
+// the broker joins its cluster.
+func (r *Refiller) Follow(keeper *lostend.Keeper, supervisor *jobs.Supervisor) (stop func()) {
+	wake := make(log.Signal, 1)
+	keeper.RefillFirst(func(d replica.Delayed, done func()) {
 		r.mu.Lock()
 		defer r.mu.Unlock()
-		r.elected = append(r.elected, elected{p, f, epoch})
-		select {
-		case wake <- struct{}{}:
-		default:
-		}
+		r.elected = append(r.elected, &elected{d, done})
+		wake.Wake()
 	})
 	job := supervisor.Job(jobs.Spec{
 		Symptom: "partitions take no requests until their records are read from the bucket",
@@ -53,7 +49,7 @@ func (r *Refiller) Follow(replicas *replica.Manager, supervisor *jobs.Supervisor
 	ctx, cancel := context.WithCancel(context.Background())
 	var running sync.WaitGroup
 	running.Go(func() {
-		job.Run(ctx, jobs.Schedule{Wake: wake}, func(ctx context.Context) error { return r.fillElected(ctx, replicas) })
+		job.Run(ctx, jobs.Schedule{Wake: wake}, r.fillElected)
 	})
 	return func() {
 		cancel()
@@ -62,32 +58,32 @@ func (r *Refiller) Follow(replicas *replica.Manager, supervisor *jobs.Supervisor
 }
 
 // needsNothing reports whether the delay of a replica has been cancelled, or the bucket is not meant to have its records.
-func (r *Refiller) needsNothing(e elected) bool {
-	_, cancelled := e.follower.Append(nil)
-	conf := e.partition.Topic.Config()
+func (r *Refiller) needsNothing(e *elected) bool {
+	_, cancelled := e.Follower.Append(nil)
+	conf := e.Topic.Config()
 	return cancelled != nil || !setting.BackupEnable.Of(conf) ||
 		r.Backups.Load().Status().Scope == setting.ScopeTiered && !setting.RemoteStorageEnable.Of(conf)
 }
 
-func (r *Refiller) waiting() []elected {
+func (r *Refiller) waiting() []*elected {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	return slices.Clone(r.elected)
 }
 
-func (r *Refiller) release(replicas *replica.Manager, e elected) {
-	replicas.EndDelay(e.partition, e.follower)
+func (r *Refiller) release(e *elected) {
+	e.done()
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	r.elected = slices.DeleteFunc(r.elected, func(other elected) bool { return other == e })
+	r.elected = slices.DeleteFunc(r.elected, func(other *elected) bool { return other == e })
 }
 
 // fillElected leaves the replicas that it cannot fill to the next attempt.
-func (r *Refiller) fillElected(ctx context.Context, replicas *replica.Manager) error {
-	var all []elected
+func (r *Refiller) fillElected(ctx context.Context) error {
+	var all []*elected
 	for _, e := range r.waiting() {
 		if r.needsNothing(e) {
-			r.release(replicas, e)
+			r.release(e)
 		} else {
 			all = append(all, e)
 		}
@@ -101,26 +97,20 @@ func (r *Refiller) fillElected(ctx context.Context, replicas *replica.Manager) e
 	if err != nil {
 		return err
 	}
-	if err := metatree.Sync(ctx, r.Tree); err != nil {
-		return err
-	}
 	var workers errgroup.Group
 	workers.SetLimit(parallel)
 	for _, e := range all {
 		workers.Go(func() error {
-			p := e.partition
-			t := target{logdir.Spec{TopicPartition: p.ID(), TopicID: p.Topic.ID}, p.Log, e.follower}
+			p := e.Partition
+			t := target{logdir.Spec{TopicPartition: p.ID(), TopicID: p.Topic.ID}, p.Log, e.Follower}
 			err := r.catchUp(ctx, s, t)
 			if _, faulty := extents.FaultyPack(err); faulty {
 				r.Backups.Load().ReportDamage(ctx, err)
 			}
-			if err == nil {
-				err = r.passLostEnd(ctx, s, t, e)
-			}
 			if err != nil {
 				return fmt.Errorf("partition %s: %w", p.ID(), err)
 			}
-			r.release(replicas, e)
+			r.release(e)
 			return nil
 		})
 	}
@@ -133,9 +123,12 @@ func (r *Refiller) catchUp(ctx context.Context, s source, t target) error {
 	if err != nil {
 		return err
 	}
-	end := t.log.EndOffset()
-	if cmp.Or(cmp.Compare(p.LastEpoch(), logend.LastEpoch(t.log)), cmp.Compare(p.End, end)) <= 0 {
+	byEpoch := cmp.Compare(p.LastEpoch(), logend.LastEpoch(t.log))
+	switch {
+	case byEpoch < 0:
 		return nil
+	case byEpoch == 0 && p.End <= t.log.EndOffset():
+		return r.followStart(t, p)
 	}
 	err = extend(ctx, s, t, p)
 	if errors.Is(err, errNoPrefix) {

@@ -11,7 +11,7 @@ import (
 
 	"gregor/broker/controller"
 	"gregor/broker/internal/backup"
-	"gregor/broker/internal/backup/seed"
+	"gregor/broker/internal/replication/lostend"
 	"gregor/broker/internal/replication/replica"
 	"gregor/broker/internal/tiered/objectstore"
 	"gregor/broker/meta"
@@ -137,7 +137,7 @@ func (t target) passOver(storedEnd int64, reason string) error {
 	if err := t.log.ReportLoss(log.Loss{From: t.log.EndOffset(), To: log.UnknownEnd, Reason: reason}); err != nil {
 		return err
 	}
-	if err := seed.SkipLost(t.log, t.follower, seed.Beyond(storedEnd)); err != nil {
+	if err := lostend.Skip(t.log, t.follower, lostend.Beyond(storedEnd)); err != nil {
 		return err
 	}
 	return t.log.Flush()

@@ -15,12 +15,12 @@ import (
 	"gregor/broker/internal/backup"
 	"gregor/broker/internal/backup/extents"
 	"gregor/broker/internal/backup/seed"
+	"gregor/broker/internal/replication/lostend"
 	"gregor/broker/internal/tiered/layout"
 	"gregor/broker/internal/tiered/objectstore"
 	"gregor/broker/meta"
 	"gregor/internal/logapi/diskroom"
 	"gregor/internal/logapi/tierlog"
-	"gregor/internal/problem/advice"
 	"gregor/log"
 	"gregor/log/logdir"
 )
@@ -38,14 +38,13 @@ type Refiller struct {
 	Tree     meta.Tree
 	Dirs     *logdir.Set
 	Settings func() *config.Server
-	Now      func() time.Time
 	Logger   *slog.Logger
 
 	// Backups tells the scope and is told of damage, once it is set.
 	Backups atomic.Pointer[backup.Service]
 
 	mu      sync.Mutex
-	elected []elected
+	elected []*elected
 }
 
 // target is a log that nothing else writes to meanwhile.
@@ -211,8 +210,7 @@ func skip(l *log.Log, next int64, reason string) error {
 // warnIfSkipped tells the operator if a log has continued far beyond the end that it was known to have.
 func (r *Refiller) warnIfSkipped(t target, knownEnd int64) {
 	if next := t.log.EndOffset(); next-knownEnd >= tierlog.MinSkipped {
-		r.Logger.Warn("a log skips offsets, to pass those of lost records", "partition", t.TopicPartition.String(),
-			"next_offset", next, "advice", advice.SkippedOffsets)
+		lostend.WarnOfSkip(r.Logger, t.TopicPartition.String(), next)
 	}
 }
 

@@ -15,6 +15,7 @@ import (
 	"gregor/broker/internal/core/metatree"
 	"gregor/broker/internal/core/setting"
 	"gregor/broker/internal/core/systemtopic"
+	"gregor/broker/internal/replication/lostend"
 	"gregor/broker/internal/replication/replica"
 	"gregor/broker/meta"
 	"gregor/log"
@@ -164,7 +165,7 @@ func (r *Refiller) fillLost(ctx context.Context, s source, t target) error {
 	if p.End == 0 {
 		return err
 	}
-	return skip(t.log, seed.Beyond(p.End), "the log was gone, and could not be read from the bucket")
+	return skip(t.log, lostend.Beyond(p.End), "the log was gone, and could not be read from the bucket")
 }
 
 // complete continues l, which has the records of a plan, with what is known of the rest of the old log.
@@ -205,7 +206,7 @@ func passUnknownEnd(l, old *log.Log) error {
 	if err := old.ReportLoss(log.Loss{From: end, To: log.UnknownEnd, Reason: reason}); err != nil {
 		return err
 	}
-	return seed.SkipLost(l, l.Follow(math.MaxInt32), seed.Beyond(end))
+	return lostend.Skip(l, l.Follow(math.MaxInt32), lostend.Beyond(end))
 }
 
 // hasLostAll reports whether a log has no record on the disk that a plan could overwrite.

@@ -11,8 +11,8 @@ import (
 
 	"gregor/broker/group"
 	"gregor/broker/internal/backup"
-	"gregor/broker/internal/backup/seed"
 	"gregor/broker/internal/core/systemtopic"
+	"gregor/broker/internal/replication/lostend"
 	"gregor/internal/problem/advice"
 	"gregor/log"
 )
@@ -62,7 +62,7 @@ func (p *plan) describeOffsets(out io.Writer) {
 	}
 	if len(p.unknownEnds) > 0 {
 		fmt.Fprintf(out, "The backup does not know where these topics ended: %s. If a partition had more than %d "+
-			"offsets, %s.\n", listed(p.unknownEnds), seed.BeyondUnknown(0), consequence)
+			"offsets, %s.\n", listed(p.unknownEnds), lostend.BeyondUnknown(0), consequence)
 	}
 	if len(p.newer) > 0 {
 		fmt.Fprintf(out, "These topics, or some of their partitions, are newer than the moment: %s. If you create "+
@@ -116,9 +116,9 @@ func (p *plan) passLostEnds() error {
 			if ends[t.id] == nil {
 				ends[t.id] = make([]int64, len(t.partitions))
 			}
-			part.next = seed.Beyond(max(part.used, part.End))
+			part.next = lostend.Beyond(max(part.used, part.End))
 			if unknown {
-				part.next = seed.BeyondUnknown(max(part.used, part.End))
+				part.next = lostend.BeyondUnknown(max(part.used, part.End))
 			}
 			ends[t.id][part.Index] = part.next
 		}
@@ -139,5 +139,5 @@ func (part *partition) passLostEnd(l *log.Log) error {
 	if part.next <= l.EndOffset() {
 		return nil
 	}
-	return seed.PassLostEnd(l, l.Follow(math.MaxInt32), part.epoch, part.next)
+	return lostend.Pass(l, l.Follow(math.MaxInt32), part.epoch, part.next)
 }

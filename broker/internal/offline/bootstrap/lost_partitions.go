@@ -8,7 +8,6 @@ import (
 	"fmt"
 	"io/fs"
 	"path/filepath"
-	"slices"
 	"strconv"
 
 	"gregor/broker/internal/core/decision"
@@ -32,7 +31,7 @@ const (
 // checkLostDirectories notes the partitions that are about to start empty because their log directory is gone, and its
 // manifest with it. A missing log alone proves no loss: a crash may have interrupted its creation. The check must
 // precede recordIdentities, after which a new directory looks like a used one.
-func (s *Store) checkLostDirectories(ctx context.Context, plan *logPlan) error {
+func (s *Store) checkLostDirectories(ctx context.Context) error {
 	s.lostPartitions.path = s.findNote(lostPartitionsFile)
 	if s.Dirs.Offline() != nil || len(s.newDisks.held) > 0 {
 		return nil // no log starts empty
@@ -49,7 +48,7 @@ func (s *Store) checkLostDirectories(ctx context.Context, plan *logPlan) error {
 	before, _ := strconv.Atoi(string(data)) // what is no number proves nothing
 	// No directory is a used one on new disks, and at the first start after an upgrade or an import.
 	if used := s.countUsedDirectories(); used < max(before, 1) {
-		lost, err := s.findLostPartitions(ctx, plan)
+		lost, err := s.findLostPartitions(ctx)
 		if err != nil {
 			return err
 		}
@@ -84,12 +83,11 @@ func (s *Store) storeDirCount(ctx context.Context, node string, count int) {
 }
 
 // findLostPartitions leaves out the partitions of the continuous backup, whose losses Refill reports.
-func (s *Store) findLostPartitions(ctx context.Context, plan *logPlan) ([]logdir.Spec, error) {
-	missing := slices.DeleteFunc(plan.soleReplicas(s.NodeID), s.hasLog)
-	if len(missing) == 0 || s.NotBackedUp == nil {
-		return missing, nil
+func (s *Store) findLostPartitions(ctx context.Context) ([]logdir.Spec, error) {
+	if len(s.MissingLogs) == 0 || s.NotBackedUp == nil {
+		return s.MissingLogs, nil
 	}
-	return s.NotBackedUp(ctx, missing)
+	return s.NotBackedUp(ctx, s.MissingLogs)
 }
 
 func (s *Store) noteLostPartitions(lost []logdir.Spec) error {

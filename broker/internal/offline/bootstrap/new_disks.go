@@ -74,11 +74,11 @@ func (s *Store) wasUsed(dir string) bool {
 }
 
 // holdMissing keeps the partitions that may be on an absent disk from starting empty. The logs are open.
-func (s *Store) holdMissing(plan *logPlan) {
+func (s *Store) holdMissing() {
 	if len(s.newDisks.dirs) == 0 {
 		return
 	}
-	s.newDisks.held = slices.DeleteFunc(plan.soleReplicas(s.NodeID), s.hasLog)
+	s.newDisks.held = s.MissingLogs
 	if len(s.newDisks.held) == 0 {
 		return
 	}

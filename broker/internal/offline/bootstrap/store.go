@@ -80,6 +80,8 @@ type Store struct {
 	Refill func(context.Context, []logdir.Spec) error
 	// NotBackedUp is set with Refill. It returns those of the logs that the continuous backup lacks.
 	NotBackedUp func(context.Context, []logdir.Spec) ([]logdir.Spec, error)
+	// MissingLogs are the partitions without another replica whose logs were in no directory at the start.
+	MissingLogs []logdir.Spec
 
 	config      Config
 	metadataDir string // the log directory that holds the embedded metadata or the quorum
@@ -134,8 +136,9 @@ func (s *Store) Open(ctx context.Context, join JoinQuorum) error {
 	if err := s.openLogDirs(options); err != nil {
 		return err
 	}
-	s.holdMissing(plan)
-	if err := s.checkLostDirectories(ctx, plan); err != nil {
+	s.MissingLogs = slices.DeleteFunc(plan.soleReplicas(s.NodeID), s.hasLog)
+	s.holdMissing()
+	if err := s.checkLostDirectories(ctx); err != nil {
 		return err
 	}
 	s.recordIdentities()

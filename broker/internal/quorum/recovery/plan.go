@@ -193,11 +193,15 @@ func (p *Plan) rewritePartitions(ctx context.Context, replicas []logdir.Found) e
 }
 
 // writeState leaves the election to the controller, which knows who is alive. The new state has no ELR and no
-// record of clean elections, because the lost entries may have ended both.
+// record of clean elections, because the lost entries may have ended both. It counts as an unclean election, so that
+// the next leader skips the offsets that the lost nodes may have used.
 func (p *Plan) writeState(ctx context.Context, id logdir.TopicPartition, old controller.Partition, isr []int32) error {
 	return edit(ctx, p.old.Machine, meta.PartitionStatePath(id.Topic, id.Partition), func([]byte) ([]byte, error) {
 		epoch, err := RaiseEpoch(old.LeaderEpoch)
 		next := meta.PartitionState{ControllerEpoch: old.ControllerEpoch, Leader: -1, LeaderEpoch: epoch, ISR: isr}
+		if len(old.Replicas) > 1 {
+			next.LeaderRecoveryState = 1
+		}
 		return next.Encode(), err
 	})
 }

@@ -140,6 +140,9 @@ func TestRecover(t *testing.T) {
 		if p := topics[0].Partitions[n]; p.Leader != -1 || p.LeaderEpoch != want.epoch || !slices.Equal(p.ISR, want.isr) {
 			t.Errorf("partition %d is %+v, want %+v", n, p, want)
 		}
+		if p := topics[0].Partitions[n]; p.Recovering != (len(p.Replicas) > 1) {
+			t.Errorf("partition %d is %+v: only a leader that is recovering skips the lost offsets", n, p)
+		}
 	}
 }
 

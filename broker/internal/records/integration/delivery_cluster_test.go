@@ -123,7 +123,7 @@ func TestRecordsAfterAnUncleanElectionAreDelivered(t *testing.T) {
 		elect := kmsg.NewPtrElectLeadersRequest() // by itself, the controller would wait for the old leader for a while
 		elect.ElectionType, elect.Topics = 1, []kmsg.ElectLeadersRequestTopic{{Topic: source, Partitions: []int32{0}}}
 		kafkatest.Do[*kmsg.ElectLeadersResponse](c.Controller().Dial(), 2, elect)
-		send(t, c.Leader(source, 0).Dial(), 0, "d") // at the offset that b had
+		send(t, c.Leader(source, 0).Dial(), 0, "d")
 		awaitWaiting(t, c.Brokers[2], 0)
 		wantOnce(t, []string{"a", "b", "c", "d"}, c.Brokers[0].Partition(target, 0))
 	})

@@ -13,6 +13,7 @@ import (
 
 	"gregor/broker"
 	"gregor/broker/internal/core/cluster"
+	"gregor/broker/internal/replication/lostend"
 	"gregor/broker/internal/testkit/brokertest"
 	"gregor/broker/internal/testkit/kafkatest"
 	"gregor/internal/testkit/waittest"
@@ -267,6 +268,9 @@ func TestDeleteRecordsWaitsForFollowers(t *testing.T) {
 	call.Expire().WantWaiting("a member of the ISR has the record")
 	b.Elect(0, 2, 0, 1)
 	report(1, 3)
+	call.Expire().WantWaiting("the replica that is down could be elected, and the metadata lacks the trim")
+	keeper := brokertest.Part[*lostend.Keeper](b.Broker)
+	waittest.For(t, func() bool { return keeper.KeepStart(b.Partition(), 3) })
 	want(call.Expire(), nil, 3)
 
 	call = start(-1, hour).WantWaiting("a follower has the record")

@@ -9,9 +9,9 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"gregor/broker/internal/backup/seed"
 	"gregor/broker/internal/coordinator/sharecoord/sharestate"
 	"gregor/broker/internal/records/sharefetch/sharepartition"
+	"gregor/broker/internal/replication/lostend"
 	"gregor/broker/internal/replication/wholelog"
 	"gregor/broker/internal/testkit/brokertest"
 	"gregor/broker/internal/testkit/kafkatest"
@@ -26,7 +26,7 @@ func (j *jobs) skipTo(offsets ...int64) {
 	epoch := p.Leadership().Epoch
 	follower := p.Log.Follow(epoch)
 	for _, next := range offsets {
-		brokertest.Must(j.T, seed.PassLostEnd(p.Log, follower, epoch, next))
+		brokertest.Must(j.T, lostend.Pass(p.Log, follower, epoch, next))
 	}
 	brokertest.Must(j.T, p.Log.Lead(epoch, math.MaxInt64))
 }

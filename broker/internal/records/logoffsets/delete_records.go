@@ -26,6 +26,7 @@ import (
 //     segments below them are deleted shortly afterwards.
 //   - With several replicas, it also waits until each that is alive or could be elected has stored the new start. After
 //     the request's timeout it is REQUEST_TIMED_OUT, and the followers still delete the records when they get to it.
+//   - While a replica is outside the ISR, it waits until the metadata has the new start too.
 
 // toHighWatermark asks for all records that can be read.
 const toHighWatermark = -1

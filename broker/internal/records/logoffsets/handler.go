@@ -25,6 +25,9 @@ type Handler struct {
 	Settings func() *config.Server
 	// BeforeDelete is called before DeleteRecords moves the log start of a partition. It is required.
 	BeforeDelete func(*replica.Partition)
+	// KeepStart reports whether a new log start would outlast an unclean election, and has it stored if not. It must not
+	// block, and is required.
+	KeepStart func(p *replica.Partition, start int64) bool
 	// MayBeReplaced reports whether this broker may have lost partitions without knowing it. It is required.
 	MayBeReplaced func() bool
 	// BeforeLookup, if set, is called on the connection's goroutine when a consumer asks the leader for an offset.

@@ -56,7 +56,11 @@ func (p *pendingDeletion) decide(d recordDeletion, now time.Time) bool {
 		d.setError(err)
 		return true
 	}
-	if d.result.LowWatermark = low; low >= d.start {
+	d.result.LowWatermark = low
+	// The low watermark leaves out a replica that is down, and an unclean election can choose that one.
+	lead := d.partition.Leadership()
+	kept := len(lead.ISR) == len(lead.Replicas) || p.handler.KeepStart(d.partition, d.start)
+	if kept && low >= d.start {
 		return true
 	}
 	select {

@@ -174,13 +174,17 @@ type readerState struct {
 	Expiring []expiringOffset `json:"expiring,omitempty"`
 }
 
-func (w *Watcher) answerReaders(ctx context.Context, leader int32) (readerState, error) {
-	var shards []int32
+func (w *Watcher) loadedShards() (shards []int32) {
 	for _, s := range w.Groups.Shards() {
 		if s.Err() == nil {
 			shards = append(shards, s.Partition.Index)
 		}
 	}
+	return shards
+}
+
+func (w *Watcher) answerReaders(ctx context.Context, leader int32) (readerState, error) {
+	shards := w.loadedShards()
 	wanted := func(p *replica.Partition) bool { return p.Leadership().Leader == leader && canExpire(p.Topic) }
 	groups := w.readGroups(ctx, func(g groupcoord.Summary) bool { return !w.isAbandoned(g) }, wanted)
 	groups = slices.DeleteFunc(groups, func(g groupState) bool { return len(g.Topics) == 0 })

@@ -15,6 +15,7 @@ import (
 
 func (w *Watcher) register(r *relay.Registry) {
 	answerBrokers(r, w.Relay, askReaders, w.answerReaders)
+	answerBrokers(r, w.Relay, askPositions, w.answerPositions)
 	answerBrokers(r, w.Relay, askQueues, w.answerQueues)
 	answerBrokers(r, w.Relay, askFindings, w.answerFindings)
 	answerBrokers(r, w.Relay, askForget, w.answerForget)

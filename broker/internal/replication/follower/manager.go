@@ -29,11 +29,13 @@ type Config struct {
 	AdmitCopy func(p *replica.Partition, size int) error
 	// StartMoved, if set, is called when a replica has followed the log start of its leader. It must not block.
 	StartMoved func(*replica.Partition)
-	Arbiter    Arbiter
-	Keeper     Keeper
-	Settings   func() *config.Server
-	Jobs       *jobs.Supervisor
-	Logger     *slog.Logger
+	// CaughtUp, if set, is called when a replica first has all that its leader has committed. It must not block.
+	CaughtUp func(*replica.Partition)
+	Arbiter  Arbiter
+	Keeper   Keeper
+	Settings func() *config.Server
+	Jobs     *jobs.Supervisor
+	Logger   *slog.Logger
 }
 
 // Manager assigns the partitions that this broker follows to fetchers. It is safe for concurrent use.

@@ -48,6 +48,7 @@ type partition struct {
 	confirmed   bool // the last response for it had neither an error nor a diverging epoch
 	compared    bool // compareEpochs has found nothing against the last epoch
 	covered     bool // the Keeper has been told that the leader has all records of the log
+	caughtUp    bool // Config.CaughtUp has been called
 	marked      bool // the log needed a rebuild from the start; see awaitsRebuild
 	dropped     bool
 	watching    bool // it waits for a sync

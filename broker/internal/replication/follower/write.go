@@ -92,6 +92,10 @@ func (f *fetcher) written(ctx context.Context, p *partition, bytes int, err erro
 		if bytes > 0 {
 			f.noteWrite(p, bytes)
 		}
+		if !p.caughtUp && f.CaughtUp != nil && p.Log.EndOffset() >= p.leaderHigh.Load() {
+			p.caughtUp = true
+			f.CaughtUp(p.Partition)
+		}
 		f.resume(ctx, p)
 	}
 }

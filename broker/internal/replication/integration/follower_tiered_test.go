@@ -24,7 +24,7 @@ import (
 type tieredCluster struct {
 	repairCluster
 	bucket string
-	values []string // by offset
+	values []string // in the order of their offsets
 }
 
 func startTieredCluster(t testing.TB, config ...string) *tieredCluster {
@@ -53,7 +53,7 @@ func (c *tieredCluster) localStart(id int32) int64 { return c.log(id).Tier().Loc
 func (c *tieredCluster) awaitOffloaded(ids ...int32) {
 	c.T.Helper()
 	for _, id := range ids {
-		waittest.For(c.T, func() bool { return c.localStart(id) >= int64(len(c.values)-4) })
+		waittest.For(c.T, func() bool { return c.localStart(id) >= c.log(id).EndOffset()-4 })
 	}
 }
 
@@ -64,9 +64,11 @@ func (c *tieredCluster) wantServedBy(id int32, start int64) *kafkatest.Client {
 	c.Brokers[3-id].Kill()
 	client := c.WaitForISR(topic, 0, id).Dial()
 	var got []string
+	next := start
 	waittest.For(c.T, func() bool {
-		next := start + int64(len(got))
-		got = append(got, kafkatest.Values(c.T, client.Fetch(topic, 0, next, 0).RecordBatches, next)...)
+		batches := client.Fetch(topic, 0, next, 0).RecordBatches
+		got = append(got, kafkatest.Values(c.T, batches, next)...)
+		next = offsetAfter(batches, next)
 		return len(got) >= len(c.values[start:]) || c.log(id).StartOffset() != start
 	})
 	if !slices.Equal(got, c.values[start:]) {

@@ -44,6 +44,8 @@ type Leadership struct {
 	follow bool
 	// unclean says that the leader was elected uncleanly, and has not changed the ISR since.
 	unclean bool
+	// released tells SetLeadership that the delay of this leadership is over.
+	released bool
 	// standalone is set on a broker without a cluster, whose imported metadata may still name other replicas.
 	standalone bool
 }

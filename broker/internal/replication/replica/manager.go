@@ -12,7 +12,6 @@ import (
 	"gregor/broker/controller"
 	"gregor/broker/internal/core/topiclock"
 	"gregor/broker/meta"
-	"gregor/log"
 	"gregor/log/logdir"
 )
 
@@ -56,7 +55,7 @@ type Manager struct {
 
 	keepProducersMs atomic.Int64 // see KeepProducers
 
-	electedUncleanly func(*Partition, *log.Follower, int32) // see DelayUncleanLeaders
+	gate *leaderGate // see DelayLeaders
 
 	remoteReader atomic.Pointer[RemoteReader]
 

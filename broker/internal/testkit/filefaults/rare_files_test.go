@@ -30,6 +30,7 @@ func rareKinds(v variant) map[string]func(*scene) {
 
 		"gregor-remote-store.json":       plant("gregor-remote-store.json"),
 		"gregor-revocations.json":        plant("gregor-revocations.json"),
+		"gregor-unsynced.json":           plant("gregor-unsynced.json"),
 		"gregor-kerberos.replay":         plant("gregor-kerberos.replay"),
 		"gregor-commitlog.stale":         plant("gregor-commitlog.stale"),
 		"partition:N.log.N.cut":          plant("plain-0/00000000000000000004.log.1798222583000.cut"),

@@ -19,6 +19,7 @@ import (
 	"gregor/broker/internal/core/network"
 	"gregor/broker/internal/core/testhook"
 	"gregor/broker/internal/quorum/store"
+	"gregor/broker/internal/replication/lostend"
 	"gregor/broker/internal/replication/replica"
 	"gregor/broker/internal/testkit/simnet"
 	"gregor/broker/internal/tiered/objectstore"
@@ -39,6 +40,8 @@ type node struct {
 	process *process // nil while the node is down
 	// clockOffset is how far its wall clock is ahead.
 	clockOffset atomic.Int64
+	// boots counts its power cuts.
+	boots int
 	// lost says that it never starts again.
 	lost bool
 }
@@ -139,12 +142,14 @@ func (r *run) settings(n *node) map[string]string {
 // start starts a broker on a node that is down, and does not wait for it.
 func (r *run) start(n *node) {
 	p := &process{startEnded: make(chan struct{})}
-	d := n.disk
+	d, boot := n.disk, fmt.Sprint("boot ", n.boots)
 	hook := func(pointer any) {
 		p.visit(pointer)
 		switch part := pointer.(type) {
 		case *network.Network:
 			*part = &watchedHost{Host: p.host, run: r, node: n, process: p, paused: &d.paused}
+		case *lostend.Config:
+			part.BootID = func() string { return boot }
 		case **store.Store:
 			if r.drawnReplicas != nil {
 				(*part).BeforeWrite(d.writeRaft)
@@ -202,7 +207,12 @@ func (p *process) visit(pointer any) {
 func (r *run) kill(nodes ...*node) { r.crash(nodes, (*simnet.Host).Kill, crashfs.KeepAll()) }
 
 // cutPower stops the machines of nodes at one instant. Their disks keep a random part of what was not synced.
-func (r *run) cutPower(nodes ...*node) { r.crash(nodes, (*simnet.Host).PowerOff, crashfs.Random()) }
+func (r *run) cutPower(nodes ...*node) {
+	for _, n := range nodes {
+		n.boots++
+	}
+	r.crash(nodes, (*simnet.Host).PowerOff, crashfs.Random())
+}
 
 // crash first separates the processes from the network and from their disks. Nothing that they do while their
 // goroutines end can then reach another node or a later process.
@@ -219,6 +229,8 @@ func (r *run) crash(nodes []*node, disconnect func(*simnet.Host), policy crashfs
 		left := old.fuse.disarm()
 		if left == nil {
 			left = old.stored.CrashClone(random, policy)
+		} else {
+			n.boots++ // the fuse has cut the power
 		}
 		n.disk = r.newDiskOf(n, left)
 		old.repair()

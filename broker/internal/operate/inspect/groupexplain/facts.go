@@ -12,6 +12,7 @@ import (
 	"gregor/broker/internal/core/api"
 	"gregor/broker/internal/core/relay"
 	"gregor/broker/internal/operate/inspect/groupview"
+	"gregor/broker/internal/operate/inspect/lossview"
 	"gregor/broker/internal/operate/inspect/txnview"
 	"gregor/broker/internal/replication/replica"
 	"gregor/internal/protocol"
@@ -47,6 +48,7 @@ type facts struct {
 	aborted      int64               // offsets that were taken out of the lag
 	retained     map[string]retained // by topic
 	backlog      protocol.Backlog
+	lostEnds     []string // sentences on the partitions that have lost their newest records
 	silent       []relay.Unreachable
 }
 
@@ -117,6 +119,9 @@ func (c Config) askLeaders(ctx context.Context, caller relay.Caller, f *facts) {
 	if len(f.view.Topics) == 0 {
 		return
 	}
+	asking.Go(func() {
+		f.lostEnds = lossview.Explain(ctx, caller, lossview.Scope{Topics: f.view.Topics, Group: f.view.ID})
+	})
 	report, err := txnview.Holding(ctx, caller, txnview.Scope{Topics: f.view.Topics})
 	f.holds, f.holdsUnknown = txnview.ByPartition(report), err != nil || report.Truncated
 	f.silent = relay.JoinUnreachable(f.silent, report.Silent)

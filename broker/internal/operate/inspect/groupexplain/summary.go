@@ -37,7 +37,7 @@ func (f *facts) explanation() Explanation {
 		Rebalances: n.rebalances(), RebalanceCount: f.History.Count,
 		Incidents: n.events(f.History.Incidents), Silent: f.silent,
 		Notes: slices.Concat(backlogNotes(f.backlog), f.subscriptionNotes(), f.coverage.notes(), n.streamsNotes(),
-			f.retentionNotes(), f.gapNotes(), f.uncommittedNotes(), f.abortedNotes()),
+			f.retentionNotes(), f.lostEnds, f.gapNotes(), f.uncommittedNotes(), f.abortedNotes()),
 	}
 	slices.Reverse(e.Incidents)
 

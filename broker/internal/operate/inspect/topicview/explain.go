@@ -9,6 +9,7 @@ import (
 	"gregor/broker/internal/core/api"
 	"gregor/broker/internal/core/prose"
 	"gregor/broker/internal/core/relay"
+	"gregor/broker/internal/operate/inspect/lossview"
 	"gregor/broker/internal/operate/inspect/mirrorview"
 	"gregor/broker/internal/operate/inspect/refusalview"
 	"gregor/broker/internal/operate/inspect/txnview"
@@ -39,12 +40,16 @@ func Explain(ctx context.Context, c relay.Caller, q protocol.Subject) (protocol.
 	}
 
 	var held txnview.Report
-	var mirror, refused []string
+	var mirror, lost, refused []string
 	e, scope := protocol.TopicExplanation{Topic: q.Name}, txnview.Scope{Topics: []string{q.Name}, Partition: q.Partition}
 	if err := relay.Together(
 		func() error { return addPlans(ctx, &e, c, partitions) },
 		func() (err error) { held, err = txnview.Holding(ctx, c, scope); return err },
 		func() error { mirror = mirrorview.Explain(ctx, c, q.Name); return nil },
+		func() error {
+			lost = lossview.Explain(ctx, c, lossview.Scope{Topics: []string{q.Name}, Partition: q.Partition})
+			return nil
+		},
 		func() (err error) {
 			refused, err = refusalview.Explain(ctx, c, refusalview.Scope{Topic: q.Name})
 			return err
@@ -55,7 +60,7 @@ func Explain(ctx context.Context, c relay.Caller, q protocol.Subject) (protocol.
 	e.Transactions = held.Transactions
 	e.Silent = relay.JoinUnreachable(e.Silent, held.Silent)
 	summarize(&e, held)
-	e.Summary = slices.Concat(mirror, refused, e.Summary)
+	e.Summary = slices.Concat(mirror, lost, refused, e.Summary)
 	return e, nil
 }
 

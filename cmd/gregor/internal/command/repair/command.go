@@ -22,7 +22,7 @@ import (
 var kinds = []string{
 	problem.MissingOffsets.Name, problem.OfflinePartitions.Name, problem.DamagedSegment.Name,
 	problem.DisputedRecords.Name, problem.PartitionsLost.Name, problem.SettingsLost.Name, problem.UnreadDeleted.Name,
-	problem.UnservedLogs.Name, protocol.SetAsideKind,
+	problem.RecordsLost.Name, problem.UnservedLogs.Name, protocol.SetAsideKind,
 }
 
 var itemID = regexp.MustCompile(`^[0-9a-f]{12}$`)
@@ -67,7 +67,8 @@ ITEM is an id from that list. The id changes with what is at stake, so a choice 
 gives up more than you were shown. ITEM can also be a kind, for all its current items:
 
   missing_offsets   offline_partitions   damaged_segment   disputed_records
-  partitions_lost   settings_lost        unread_deleted    unserved_logs     set_aside
+  partitions_lost   settings_lost        unread_deleted    records_lost
+  unserved_logs     set_aside
 
 With --data-dir or --config, it works on the files of a stopped node instead. Run it as
 the broker's user. It lists what is set aside, and what keeps the node from starting:

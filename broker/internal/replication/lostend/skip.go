@@ -1,7 +1,10 @@
-package seed
+package lostend
 
 import (
+	"log/slog"
+
 	"gregor/internal/logapi/tierlog"
+	"gregor/internal/problem/advice"
 	"gregor/log"
 )
 
@@ -15,9 +18,9 @@ func Beyond(end int64) int64 { return end + min(max(end, minReserve), maxReserve
 // BeyondUnknown is Beyond for a log that may have grown for any time since it was at end.
 func BeyondUnknown(end int64) int64 { return end + maxReserve }
 
-// PassLostEnd continues a log at next, in a new leader epoch. That epoch begins with the lost offsets, so a former
-// leader truncates them, and a client that checks epochs learns of the loss.
-func PassLostEnd(l *log.Log, f *log.Follower, epoch int32, next int64) error {
+// Pass continues a log at next, in a new leader epoch, and commits it. That epoch begins with the lost offsets, so a
+// former leader truncates them, and a client that checks epochs learns of the loss.
+func Pass(l *log.Log, f *log.Follower, epoch int32, next int64) error {
 	if err := span(l, f, epoch, next); err != nil {
 		return err
 	}
@@ -27,8 +30,8 @@ func PassLostEnd(l *log.Log, f *log.Follower, epoch int32, next int64) error {
 	return f.SetHighWatermark(next)
 }
 
-// SkipLost continues a log at next, in its latest epoch.
-func SkipLost(l *log.Log, f *log.Follower, next int64) error {
+// Skip continues a log at next, in its latest epoch.
+func Skip(l *log.Log, f *log.Follower, next int64) error {
 	epoch, _ := l.LatestEpoch()
 	return span(l, f, epoch, next)
 }
@@ -38,7 +41,13 @@ func span(l *log.Log, f *log.Follower, epoch int32, next int64) error {
 	end := l.EndOffset()
 	_, err := f.Append(tierlog.Filler(end, min(next, end+maxReserve)-1, epoch))
 	if err == nil && l.EndOffset() < next { // one batch cannot span that many
-		err = SkipTo(l, f, next)
+		_, err = f.Append(tierlog.Filler(next-1, next-1, epoch))
 	}
 	return err
+}
+
+// WarnOfSkip logs that a log continues at next. With several partitions, that is the first of them.
+func WarnOfSkip(logger *slog.Logger, partition string, next int64, details ...any) {
+	args := append([]any{"partition", partition, "next_offset", next}, details...)
+	logger.Warn("a log skips offsets, to pass those of lost records", append(args, "advice", advice.SkippedOffsets)...)
 }

@@ -1,0 +1,120 @@
+package lostend
+
+import (
+	"context"
+	"log/slog"
+	"sync"
+	"time"
+
+	"gregor/broker/internal/core/jobs"
+	"gregor/broker/internal/replication/replica"
+	"gregor/broker/meta"
+	"gregor/log"
+	"gregor/log/logdir"
+	"gregor/log/vfs"
+)
+
+// Config is what a Keeper needs. All fields are required.
+type Config struct {
+	Replicas *replica.Manager
+	Dirs     *logdir.Set
+	Tree     meta.Tree
+	FS       vfs.FS
+	// DataDir gets the file of doubts.
+	DataDir string
+	// BootID returns what changes when the machine restarts, or "" if that is not known.
+	BootID func() string
+	// Missing are the partitions without another replica whose logs the start has not found.
+	Missing   []logdir.Spec
+	InCluster bool
+	// StartMoved has the records below a new log start removed from the disk.
+	StartMoved func(*replica.Partition)
+	Jobs       *jobs.Supervisor
+	Logger     *slog.Logger
+	Now        func() time.Time
+}
+
+// Position is the committed offset of a group, or the start offset of a share group.
+type Position struct {
+	Group string
+	logdir.TopicPartition
+	Offset int64
+}
+
+// Positions returns where the groups stand in some topics, and whether all their coordinators have answered.
+type Positions func(ctx context.Context, topics []string) (found []Position, complete bool)
+
+// Keeper applies the rule of this package to the leaders on one broker. It is safe for concurrent use.
+type Keeper struct {
+	config Config
+	doubts *doubts
+	bounds *bounds
+	refill func(Delayed, func())
+	wake   log.Signal
+
+	mu      sync.Mutex
+	waiting []*waiter
+	// idle is closed while no leader waits.
+	idle chan struct{}
+}
+
+// Open finds the logs that may be short, and delays their leaderships. It must be called when the catalog is filled,
+// before anything else uses it. It never fails, because a broker without the evidence is still better than none.
+func Open(c Config) *Keeper {
+	k := &Keeper{config: c, bounds: newBounds(c), wake: make(log.Signal, 1), idle: make(chan struct{})}
+	close(k.idle)
+	k.doubts = openDoubts(c)
+	c.Replicas.DelayLeaders(k.mustWait, k.delayed)
+	c.Replicas.Observe(k.doubts.observer())
+	c.Replicas.Observe(k.bounds.observer())
+	return k
+}
+
+// RefillFirst passes each replica that is elected uncleanly to refill, which must not block, and calls done once the
+// log has all the records that can be had. It must be called before the broker joins its cluster.
+func (k *Keeper) RefillFirst(refill func(d Delayed, done func())) { k.refill = refill }
+
+// Start lets the delayed leaders begin. The broker must be listening, so that it can ask for positions.
+func (k *Keeper) Start(positions Positions) (stop func()) {
+	ctx, cancel := context.WithCancel(context.Background())
+	var running sync.WaitGroup
+	running.Go(func() { k.runLeaders(ctx, positions) })
+	running.Go(func() { k.bounds.run(ctx) })
+	running.Go(func() { k.doubts.run(ctx) })
+	return func() {
+		cancel()
+		running.Wait()
+	}
+}
+
+// Idle returns a channel that is closed once no leadership is delayed.
+func (k *Keeper) Idle() <-chan struct{} {
+	k.mu.Lock()
+	defer k.mu.Unlock()
+	return k.idle
+}
+
+// CaughtUp notes that a follower has all that its leader has committed, so that its log is not short any more.
+func (k *Keeper) CaughtUp(p *replica.Partition) { k.doubts.resolve(p.ID()) }
+
+// SettingsChanged must follow a change of the broker's settings, which may have turned the syncs of topics off.
+func (k *Keeper) SettingsChanged() { k.doubts.wake.Wake() }
+
+// LogsClosed notes a clean stop. It must follow a successful close of the log directories. k may be nil.
+func (k *Keeper) LogsClosed() {
+	if k != nil {
+		k.doubts.close()
+	}
+}
+
+// KeepStart reports whether a trim of a leader to start would outlast an unclean election. If not, it has the trim
+// stored in the background, and must be called again. It does not block.
+func (k *Keeper) KeepStart(p *replica.Partition, start int64) bool {
+	return k.bounds.keepStart(p, start)
+}
+
+// skipsOffsets reports whether the rule applies to a topic. Nothing refers to the offsets of an internal topic, and a
+// copy gets the same records at the same offsets again.
+func skipsOffsets(t *replica.Topic) bool { return !t.Internal && !isCopy(t) }
+
+func isCopy(t *replica.Topic) bool { return t.Config().Mirror != "" || t.Config().Restoring }

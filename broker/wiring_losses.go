@@ -1,0 +1,49 @@
+package broker
+
+import (
+	"context"
+	"time"
+
+	"gregor/broker/internal/core/relay"
+	"gregor/broker/internal/operate/inspect/lossview"
+	"gregor/broker/internal/replication/lostend"
+)
+
+// shortLogsWait is how long the start of a single broker waits until all its partitions lead. Clients would retry, but
+// would have to wait longer.
+const shortLogsWait = time.Second
+
+// findShortLogs keeps the logs that may have lost their ends from leading, before anything can write to them.
+func (b *instance) findShortLogs(context.Context, *services) error {
+	c := lostend.Config{
+		Replicas: b.replicas, Dirs: b.store.Dirs, Tree: b.store.Tree, FS: b.fs, DataDir: b.store.DataDir(),
+		BootID: lostend.MachineBootID, Missing: b.store.MissingLogs, InCluster: b.conf.InCluster(),
+		StartMoved: b.maintenance.StartMoved, Jobs: b.jobs, Logger: b.logger, Now: b.clock.Now,
+	}
+	b.testHook.Visit(&c)
+	b.life.lostEnds = lostend.Open(c)
+	b.testHook.Visit(&b.life.lostEnds)
+	return nil
+}
+
+// continueShortLogs lets those logs lead, and from then on the replicas that are elected uncleanly.
+func (b *instance) continueShortLogs(ctx context.Context, s *services) error {
+	b.onStop(b.life.lostEnds.Start(s.inspection.backlog.Positions))
+	select {
+	case <-b.life.lostEnds.Idle():
+	case <-time.After(shortLogsWait):
+	case <-ctx.Done():
+	}
+	return nil
+}
+
+// viewLosses tells the operator of the logs that have lost their ends. serve starts the view.
+func (b *instance) viewLosses(s *services, questions *relay.Registry) *lossview.View {
+	view := lossview.New(questions, lossview.Config{
+		Tree: b.store.Tree, Catalog: b.replicas.Catalog(), Cluster: b.cluster, Now: b.clock.Now,
+		Positions: s.inspection.backlog.Positions, HasACLs: s.acls != nil,
+	})
+	b.checks.Add(view.Problems)
+	b.testHook.Visit(&view)
+	return view
+}
