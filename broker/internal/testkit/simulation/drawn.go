@@ -391,6 +391,11 @@ func (r *drawnRun) checkAtTheEnd() {
 	for _, t := range r.live {
 		t.stopClients()
 	}
+	// Under load, followers that wait for replica.fetch.min.bytes would never be level with their leaders.
+	if r.readers != nil {
+		r.readers.Stop()
+		r.readers = nil
+	}
 	for _, t := range r.live {
 		r.auditTopic(t, true)
 		for _, h := range t.histories() {

@@ -5,6 +5,8 @@ import (
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"gregor/broker/internal/testkit/kafkatest"
 )
 
 const lostNode = "lost-node"
@@ -96,4 +98,18 @@ func (r *run) unregister(n *node) {
 	req := kmsg.NewPtrUnregisterBrokerRequest()
 	req.BrokerID = n.id
 	administer(r, "removing "+n.name(), req, func(resp *kmsg.UnregisterBrokerResponse) int16 { return resp.ErrorCode })
+}
+
+// lowerMinISR lets a damaged replica leave the ISR to be rebuilt, as its broker asks. Any goroutine may call it.
+func (r *drawnRun) lowerMinISR(topic string) {
+	s := r.client.newSession(0)
+	defer s.close()
+	r.journal.printf("set min.insync.replicas=1 on %s", topic)
+	req := kafkatest.IncrementalAlterRequest(kmsg.ConfigResourceTypeTopic, topic, kafkatest.Set("min.insync.replicas", "1"))
+	for r.sleep(time.Second) {
+		resp, err := ask[*kmsg.IncrementalAlterConfigsResponse](r.ctx, s, s.anyNode(), operatorTimeout, req)
+		if err == nil && alterCode(resp) == 0 {
+			return
+		}
+	}
 }

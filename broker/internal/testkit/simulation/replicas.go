@@ -68,7 +68,8 @@ func (r *run) compareReplicas(p *partition, replicas []int32) error {
 			agree = bytes.HasSuffix(log, previousLog) || bytes.HasSuffix(previousLog, log)
 		}
 		if previousTable != nil && !agree {
-			return fmt.Errorf("%s differs from another of the replicas %v", n.name(), replicas)
+			return fmt.Errorf("%s differs from another of the replicas %v%s",
+				n.name(), replicas, difference(table(records), previousTable))
 		}
 		previousLog, previousTable = log, table(records)
 	}
@@ -82,6 +83,16 @@ func (r *run) compareReplicas(p *partition, replicas []int32) error {
 		previousLog = previousLog[header.Size():]
 	}
 	return nil
+}
+
+// difference describes one key whose values differ, if there is one.
+func difference(own, other map[string]string) string {
+	for _, key := range slices.Concat(slices.Sorted(maps.Keys(own)), slices.Sorted(maps.Keys(other))) {
+		if own[key] != other[key] {
+			return fmt.Sprintf(": the key %q has the value %q instead of %q", key, own[key], other[key])
+		}
+	}
+	return ""
 }
 
 func isCompacted(topic string) bool {

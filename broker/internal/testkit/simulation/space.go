@@ -16,6 +16,8 @@ import (
 // how full they have been.
 type space struct {
 	size atomic.Int64 // 0 if they have room for anything
+	// overflowedAt is when a write last found no room, for any reason, in nanoseconds since 1970.
+	overflowedAt atomic.Int64
 
 	mu sync.Mutex
 	// reached has, for each percentage, the last time at which a disk was that full for a reason that its broker could
@@ -125,6 +127,7 @@ func (d *disk) overflows(op faultfs.Op) bool {
 	}
 	if growth > 0 && d.measureWith(logDir, wanted)+growth > size {
 		d.refused.Store(true)
+		d.space.overflowedAt.Store(time.Now().UnixNano())
 		return true
 	}
 	d.atMost[logDir].Add(max(growth, 0))

@@ -76,7 +76,8 @@ func symptoms() map[cause]string {
 		byStore:  `remote store; the store; bucket; backup; remote segment`,
 		byDNS:    `DNS does not resolve`,
 		byClock:  `clocks differ; timestamp in the future`,
-		byLoss: `unclean; committed records; records before it are missing; is set aside; skips offsets;
+		byLoss: `unclean; will skip the next records;
+			 committed records; records before it are missing; is set aside; skips offsets;
 			log lacks records; the missing records; bucket; the store has; backup; copy of truncated records`,
 	}
 }
@@ -95,10 +96,20 @@ func (r *drawnRun) presentCauses() cause {
 	if r.isCalm() {
 		causes &= byDraw | byDamage
 	}
-	if r.watermarks.mayStop(time.Now().Add(-promisedWait)) {
+	// A replica that catches up can fill a disk before its broker has removed what is waiting. The writers judge whether
+	// that may stop them.
+	hasOverflowed := time.Since(time.Unix(0, r.space.overflowedAt.Load())) < measureTime
+	if hasOverflowed || r.watermarks.mayStop(time.Now().Add(-promisedWait)) {
 		causes |= byFullDisk | byOutage
 	}
 	return causes
+}
+
+// attribute returns a value without spaces from a line of the log.
+func attribute(line, key string) string {
+	_, after, _ := strings.Cut(line, " "+key+"=")
+	value, _, _ := strings.Cut(strings.TrimSpace(after), " ")
+	return value
 }
 
 // checkWarning is called with each warning and error that a broker logs.
@@ -106,15 +117,19 @@ func (r *drawnRun) checkWarning(line string) {
 	mentions := func(texts ...string) bool {
 		return slices.ContainsFunc(texts, func(text string) bool { return strings.Contains(line, strings.TrimSpace(text)) })
 	}
+	if mentions("the other in-sync replicas are too few to do without it") {
+		// Only a drawn topic can have a minimum as high as its replicas.
+		if topic, _, _ := strings.Cut(attribute(line, "partition"), "-"); r.drawnReplicas[topic] > 0 {
+			go r.lowerMinISR(topic)
+		}
+	}
 	present := r.presentCauses()
 	for c, texts := range symptoms() {
 		if c&present != 0 && mentions(strings.Split(texts, ";")...) {
 			return
 		}
 	}
-	_, after, _ := strings.Cut(line, " on=")
-	host, _, _ := strings.Cut(strings.TrimSpace(after), " ")
-	_, hasDamage := r.damaged.Load(host)
+	_, hasDamage := r.damaged.Load(attribute(line, "on"))
 	switch {
 	case hasDamage:
 		// Any of its files may be wrong in any way, and each has warnings of its own.
@@ -123,6 +138,8 @@ func (r *drawnRun) checkWarning(line string) {
 	case mentions("a share group reads a compacted topic") && r.draw.has(compaction):
 	case mentions("partition is not moved") && mentions("no such partition"):
 		// The operator has asked to move a replica between disks that has left its node, or leaves it meanwhile.
+	case mentions("its log is in none of log.dirs") && present&byOutage != 0:
+		// A broker also says this of a replica that was moved to it while it was down.
 	default:
 		r.failf("%w: %s", ErrUnexplainedWarning, strings.TrimSpace(line))
 	}
