@@ -72,7 +72,7 @@ func (r *run) checkNode(n *node) error {
 type scope bool
 
 const (
-	// whatIsNew leaves out what the last pass has read, which would make a run's cost grow with the square of its length.
+	// whatIsNew leaves out what the last pass has read. Otherwise the cost of a run grows quadratically.
 	whatIsNew scope = false
 	// everything is for the end of a run, and for faults that damage old records.
 	everything scope = true

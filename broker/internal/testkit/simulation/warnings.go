@@ -58,7 +58,8 @@ func symptoms() map[cause]string {
 			the stop was not clean; stopping without waiting; cannot store records; cannot use its replicas;
 			that the controller does not know; clients cannot be told; lacks CPU;
 			the cluster's quorum; the quorum's leader; cannot be noted in the log directories;
-			quorum's log; NOT_LEADER; context deadline exceeded; connection refused; i/o timeout; no connection`,
+			quorum's log; NOT_LEADER; context deadline exceeded; connection refused; i/o timeout; no connection;
+			NOT_ENOUGH_REPLICAS; tiered storage cannot work`,
 		byCrash: `cutting a torn tail; rebuilding the indexes; rebuilding the transaction index; is written anew;
 			snapshot is not usable; leader epoch checkpoint is not; index without its log file; renamed segment is ignored;
 			do not continue the log; key index is damaged or missing; interrupted compaction; in two log directories;
@@ -66,7 +67,7 @@ func symptoms() map[cause]string {
 			all segments lie below the log start; recent batches cannot be read`,
 		byStall: `a disk does not respond; slow disk; slower than those of its peers`,
 		byDiskError: `input/output error; after a storage failure; partition is offline; log directory is offline; sync failed;
-			the manifest is not used;
+			segment is damaged; replica is damaged; the manifest is not used;
 			which is offline`,
 		byFullDisk: `no space left; disk is full; disk's reserve; the disk is above; until it has room; waits for room;
 			disk takes no chunks; partition is not moved; could not be moved to another log directory;
@@ -77,7 +78,7 @@ func symptoms() map[cause]string {
 		byDNS:    `DNS does not resolve`,
 		byClock:  `clocks differ; timestamp in the future`,
 		byLoss: `unclean; will skip the next records;
-			 committed records; records before it are missing; is set aside; skips offsets;
+			committed records; records before it are missing; is set aside; skips offsets;
 			log lacks records; the missing records; bucket; the store has; backup; copy of truncated records`,
 	}
 }
@@ -96,8 +97,8 @@ func (r *drawnRun) presentCauses() cause {
 	if r.isCalm() {
 		causes &= byDraw | byDamage
 	}
-	// A replica that catches up can fill a disk before its broker has removed what is waiting. The writers judge whether
-	// that may stop them.
+	// A replica that catches up can fill a disk before its broker has removed what is waiting. The writers judge
+	// whether that may stop them.
 	hasOverflowed := time.Since(time.Unix(0, r.space.overflowedAt.Load())) < measureTime
 	if hasOverflowed || r.watermarks.mayStop(time.Now().Add(-promisedWait)) {
 		causes |= byFullDisk | byOutage
