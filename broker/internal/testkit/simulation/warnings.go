@@ -38,7 +38,7 @@ func symptoms() map[cause]string {
 	return map[cause]string{
 		byDraw: `dangerous setting; check this setting; listener without authentication; nobody can log in;
 			acks=all waits for one replica only; had finished them; more groups had not finished;
-			may have dropped unfinished records`,
+			may have dropped unfinished records; reason=larger_than_segment`,
 		byOutage: `does not respond to heartbeats; broker is down; broker failed with partitions; cannot reach;
 			did not answer; broker refused a change; broker refuses what; broker cannot do what; does not say where its logs;
 			ending the session; session has ended; is cut off; closes the connections of clients; connection ended;
@@ -64,14 +64,15 @@ func symptoms() map[cause]string {
 			snapshot is not usable; leader epoch checkpoint is not; index without its log file; renamed segment is ignored;
 			do not continue the log; key index is damaged or missing; interrupted compaction; in two log directories;
 			copy of a partition is; not as a clean stop leaves it; a part of the last backup;
-			all segments lie below the log start; recent batches cannot be read`,
+			all segments lie below the log start; recent batches cannot be read; are in no log directory`,
 		byStall: `a disk does not respond; slow disk; slower than those of its peers`,
 		byDiskError: `input/output error; after a storage failure; partition is offline; log directory is offline; sync failed;
 			segment is damaged; replica is damaged; the manifest is not used;
-			which is offline`,
+			which is offline; topic id cannot be; topic id is damaged`,
 		byFullDisk: `no space left; disk is full; disk's reserve; the disk is above; until it has room; waits for room;
 			disk takes no chunks; partition is not moved; could not be moved to another log directory;
-			the manifest is not used; after a storage failure; partition is offline; which is offline`,
+			the manifest is not used; after a storage failure; partition is offline; which is offline;
+			topic id cannot be; topic id is damaged; are in no log directory`,
 		byDamage: `damaged; lack committed records; replaces the member; another data directory; is set aside`,
 		byLink:   `check the MTU`,
 		byStore:  `remote store; the store; bucket; backup; remote segment`,
