@@ -1,6 +1,7 @@
 package offline_test
 
 import (
+	"errors"
 	"io/fs"
 	"maps"
 	"os"
@@ -69,17 +70,32 @@ func TestNodeRunsAloneOnlyOnPurpose(t *testing.T) {
 	}
 }
 
+func sealOf(dir string) string {
+	return filepath.Join(dir, ".gregor-0."+strings.Repeat("0", 32)+"-delete")
+}
+
+func TestCopyOfANodeWithoutHiddenFilesIsRefused(t *testing.T) {
+	brokertest.Run(t, func(t testing.TB) {
+		dir := stoppedNode(t, true)
+		hidden, _ := filepath.Glob(filepath.Join(dir, ".*")) // the pattern is valid
+		for _, path := range hidden {
+			brokertest.Must(t, os.RemoveAll(path))
+		}
+		brokertest.WantStartError(t, dir, belongsToCluster)
+	})
+}
+
 func TestDirectoryThatKafkaHasTakenBackIsAdopted(t *testing.T) {
 	for name, stopKafka := range map[string]func(dir string) error{
 		"Kafka 3.9": func(dir string) error { return logdir.WriteMarker(vfs.OS(), dir, 42) },
-		"Kafka 2.8": func(dir string) error {
-			seals, _ := filepath.Glob(filepath.Join(dir, "*-delete"))
-			for _, seal := range seals {
-				if err := os.RemoveAll(seal); err != nil {
-					return err
-				}
-			}
-			return os.WriteFile(filepath.Join(dir, ".kafka_cleanshutdown"), nil, 0o644)
+		"Kafka 2.8": func(dir string) error { return os.RemoveAll(sealOf(dir)) },
+		"Kafka that ran for seconds": func(dir string) error {
+			return errors.Join(logdir.WriteMarker(vfs.OS(), dir, -1),
+				os.WriteFile(filepath.Join(sealOf(dir), "00000000000000000000.log"), nil, 0o644))
+		},
+		"Kafka that was killed": func(dir string) error {
+			return errors.Join(os.RemoveAll(sealOf(dir)), os.Remove(filepath.Join(dir, ".kafka_cleanshutdown")),
+				os.WriteFile(filepath.Join(dir, ".lock"), nil, 0o644))
 		},
 	} {
 		brokertest.Subtest(t, name, func(t testing.TB) {

@@ -9,6 +9,7 @@ import (
 
 	"gregor/broker/controller"
 	"gregor/broker/internal/integrity/setaside"
+	"gregor/broker/internal/storage/handover"
 	"gregor/broker/internal/storage/metadatadir"
 	"gregor/broker/meta"
 )
@@ -50,6 +51,10 @@ func (s *Store) findSingleRuns(ctx context.Context) (runs singleRuns) {
 			runs.files = append(runs.files, file)
 			runs.topics = append(runs.topics, found...)
 		}
+	}
+	// An export has made the single broker's history that of the cluster.
+	if handover.Read(s.config.FS, metadatadir.SearchPath(s.config.Initial)).Unserved() {
+		runs.topics = nil
 	}
 	return runs
 }

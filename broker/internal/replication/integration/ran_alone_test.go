@@ -2,11 +2,13 @@ package integration_test
 
 import (
 	"bytes"
+	"io"
 	"os"
 	"path/filepath"
 	"strings"
 	"testing"
 
+	"gregor/broker"
 	"gregor/broker/internal/core/cluster"
 	"gregor/broker/internal/core/stamp"
 	"gregor/broker/internal/testkit/brokertest"
@@ -170,5 +172,20 @@ func TestReplicaThatRanAloneIsComparedWithoutItsMetadata(t *testing.T) {
 		waittest.For(t, func() bool { return strings.Contains(healthReport(c.Brokers[0]), "disputed_records") })
 		c.WaitForISR("idle", 0, 0, 1, 2)
 		wantValues(t, c.WaitForISR("t", 0, 1, 2), "t", "first", "second")
+	})
+}
+
+// The cluster's first records are those of a single broker, whose metadata was exported and still lies there.
+func TestExportedBrokerHasNotRunAlone(t *testing.T) {
+	brokertest.Run(t, func(t testing.TB) {
+		c := startToRunAlone(t, true)
+		c.StopAll()
+		runAlone(c, 0, "exported")
+		_, err := broker.ExportZooKeeper(t.Context(), broker.Export{Dirs: c.Dirs[:1]}, io.Discard)
+		brokertest.Must(t, err)
+		c.StartAll()
+		if strays, _ := filepath.Glob(filepath.Join(c.Dirs[0], "*-stray")); strays != nil {
+			t.Errorf("records are set aside: %q", strays)
+		}
 	})
 }

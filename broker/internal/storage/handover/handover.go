@@ -155,6 +155,11 @@ func (ds *Dirs) Damaged() string {
 	return filepath.Join(ds.all[i].path, FileName)
 }
 
+// Unserved reports whether no gregor has started since the last import or export.
+func (ds *Dirs) Unserved() bool {
+	return ds.tracked() && !ds.some(func(d directory) bool { return d.tracked && !d.saved.Clean })
+}
+
 // KafkaRan reports whether Kafka has run since the state was saved.
 func (ds *Dirs) KafkaRan() bool { return ds.logChanged() || ds.some(directory.markerChanged) }
 

@@ -17,6 +17,9 @@ import (
 	"gregor/log/vfs"
 )
 
+// sealName is the directory that shows that no other broker has run since the manifest was written.
+const sealName = ".gregor-0.00000000000000000000000000000000-delete"
+
 // NodeError says that directories which were named for a single broker belong to a node of a cluster.
 type NodeError struct {
 	dir      string
@@ -38,7 +41,7 @@ func (e *NodeError) Error() string {
 // CheckNotNode refuses to treat the directories of a node as those of a single broker. It would serve them without the
 // cluster's ACLs, and write under leader epochs that the cluster gives to other leaders. It changes nothing on disk.
 func CheckNotNode(ctx context.Context, fsys vfs.FS, dirs []string) error {
-	i := slices.IndexFunc(dirs, func(dir string) bool { return hasRunFile(fsys, dir) && !stoppedByKafka(fsys, dir) })
+	i := slices.IndexFunc(dirs, func(dir string) bool { return hasRunFile(fsys, dir) && !usedByKafka(fsys, dir) })
 	if i < 0 {
 		return nil
 	}
@@ -84,26 +87,30 @@ func SingleTopics(ctx context.Context, file string) (topics []controller.Topic, 
 	return topics, err == nil, err
 }
 
-func hasRunFile(fsys vfs.FS, dir string) bool {
-	_, err := fsys.Stat(filepath.Join(dir, cluster.RunFile))
+func hasRunFile(fsys vfs.FS, dir string) bool { return exists(fsys, dir, cluster.RunFile) }
+
+func exists(fsys vfs.FS, dir, name string) bool {
+	_, err := fsys.Stat(filepath.Join(dir, name))
 	return err == nil
 }
 
-// stoppedByKafka reports whether Apache Kafka has taken a directory back, and has left the mark as it was.
-func stoppedByKafka(fsys vfs.FS, dir string) bool {
+// usedByKafka reports whether Apache Kafka has taken a directory back, and has left the mark as it was.
+func usedByKafka(fsys vfs.FS, dir string) bool {
 	survey, err := logdir.Look(fsys, dir)
-	if err != nil || !survey.Clean {
+	if err != nil {
 		return false
 	}
-	if survey.BrokerEpoch >= 0 {
-		return survey.BrokerEpoch > 0
+	if survey.Clean && survey.BrokerEpoch >= 0 {
+		return survey.BrokerEpoch > 0 // gregor writes 0
 	}
-	// Kafka before 3.7 writes an empty shutdown marker, and so does gregor on a full disk. Only Kafka removes the
-	// directory that seals the manifest.
-	entries, err := fsys.List(dir)
-	return err == nil && !slices.ContainsFunc(entries, func(e fs.DirEntry) bool {
-		return strings.HasPrefix(e.Name(), ".gregor-") && strings.HasSuffix(e.Name(), "-delete")
-	})
+	// The shutdown marker does not tell after a crash, or on ZooKeeper. Kafka takes the seal of the manifest for a
+	// deleted partition: it puts a segment into it at its start, and removes it a minute later.
+	sealed, err := fsys.List(filepath.Join(dir, sealName))
+	if !errors.Is(err, fs.ErrNotExist) {
+		return slices.ContainsFunc(sealed, func(e fs.DirEntry) bool { return strings.Contains(e.Name(), ".log") })
+	}
+	// The seal is also missing before format 8, and in a copy without the hidden files.
+	return survey.Clean || (exists(fsys, dir, "gregor-manifest") && exists(fsys, dir, ".lock"))
 }
 
 // RanInCluster reports whether any of dirs has the mark of a node.
