@@ -28,7 +28,7 @@ func (b *instance) findShortLogs(context.Context, *services) error {
 
 // continueShortLogs lets those logs lead, and from then on the replicas that are elected uncleanly.
 func (b *instance) continueShortLogs(ctx context.Context, s *services) error {
-	b.onStop(b.life.lostEnds.Start(s.inspection.backlog.Positions))
+	b.onStop(b.life.lostEnds.Start(s.inspection.backlog.Reached))
 	select {
 	case <-b.life.lostEnds.Idle():
 	case <-time.After(shortLogsWait):

@@ -145,6 +145,7 @@ func (b *instance) watchBacklog(s *services, questions *relay.Registry) *unfinis
 		Tree:        b.store.Tree,
 		Catalog:     b.replicas.Catalog(),
 		Groups:      s.coordinators.groups,
+		ShareState:  s.coordinators.shareState,
 		GroupConfig: s.server.groupConfig,
 		Maintenance: b.maintenance,
 		Meter:       lag.NewMeter(b.newPeerPool(), b.clock.Now),

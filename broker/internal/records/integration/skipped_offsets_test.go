@@ -3,6 +3,8 @@ package integration_test
 import (
 	"fmt"
 	"math"
+	"os"
+	"path/filepath"
 	"strings"
 	"testing"
 
@@ -165,4 +167,29 @@ func TestTieredSkippedOffsets(t *testing.T) {
 	w := j.worker("w")
 	w.wantFetch("0-0/1")
 	w.wantFetch("4000000-4000000/1")
+}
+
+// The group's start offset is within the log, because its first job is not finished.
+func TestQueueThatIsAheadOfALostEndGetsNewJobs(t *testing.T) {
+	brokertest.Run(t, func(t testing.TB) {
+		dir := t.TempDir()
+		b := brokertest.Start(t, dir, settings()...)
+		admin := b.Dial()
+		j := &jobs{b, admin, admin.CreateTopic(jobTopic, 1, "flush.messages", "1000").TopicID}
+		j.startShareGroup()
+		j.write("unfinished")
+		size := j.Partition(jobTopic, 0).Log.Size()
+		j.write("finished")
+		w := j.worker("w")
+		w.wantFetch("0-1/1")
+		w.close(acks(1, 1, sharepartition.Accept))
+		b.Kill()
+		brokertest.Must(t, os.Truncate(filepath.Join(dir, jobTopic+"-0", "00000000000000000000.log"), size))
+
+		j = open(brokertest.Start(t, dir, settings()...))
+		waittest.For(t, func() bool { return j.Partition(jobTopic, 0).Leadership().IsLeader })
+		if end := j.Partition(jobTopic, 0).Log.EndOffset(); end < 2 {
+			t.Errorf("the next job gets offset %d, which the group has finished", end)
+		}
+	})
 }

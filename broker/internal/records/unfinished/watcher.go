@@ -9,6 +9,7 @@ import (
 	"gregor/broker/internal/coordinator/groupcoord"
 	"gregor/broker/internal/coordinator/groupcoord/groupconfig"
 	"gregor/broker/internal/coordinator/groupcoord/lag"
+	"gregor/broker/internal/coordinator/sharecoord"
 	"gregor/broker/internal/core/health"
 	"gregor/broker/internal/core/jobs"
 	"gregor/broker/internal/core/relay"
@@ -39,6 +40,7 @@ type WatcherConfig struct {
 	Tree        meta.Tree
 	Catalog     *replica.Catalog
 	Groups      *groupcoord.Coordinator
+	ShareState  *sharecoord.Client
 	GroupConfig *groupconfig.Source
 	Maintenance *maintenance.Manager
 	Meter       *lag.Meter

@@ -37,6 +37,7 @@ type Config struct {
 // Position is the committed offset of a group, or the start offset of a share group.
 type Position struct {
 	Group string
+	Share bool
 	logdir.TopicPartition
 	Offset int64
 }

@@ -46,7 +46,7 @@ func CheckNotNode(ctx context.Context, fsys vfs.FS, dirs []string) error {
 		return nil
 	}
 	location, err := Find(fsys, dirs)
-	if err != nil {
+	if err != nil && len(metadataFiles(fsys, dirs)) > 0 { // without any, the advice of Find is not for a node
 		return err
 	}
 	if location.Exists {
