@@ -115,7 +115,7 @@ func (r *Reader) pageOf(x *index, page abortedPage) ([]log.AbortedTxn, error) {
 	if entries, ok := r.aborted.Get(k); ok {
 		return entries, nil
 	}
-	return nil, r.demand(&load{key: k, run: func(ctx context.Context) (func(), error) {
+	return nil, r.demand(&load{key: k, segment: x.segment, run: func(ctx context.Context) (func(), error) {
 		body, err := r.config.Store.Get(ctx, x.segment.name.Indexes(), page.Position, page.Size)
 		if err != nil {
 			return nil, err

@@ -16,7 +16,7 @@ const bufferBytes = 256 << 10
 // chunkLoad returns the load of the chunk at the i-th border. Reader.mu must be held.
 func (r *Reader) chunkLoad(x *index, i int) *load {
 	from, resume := x.borders[i], min(x.borders[i+1].offset, x.segment.End)
-	l := &load{key: key{x.segment.ID, chunkKind, from.pos}, size: x.loadSize(i)}
+	l := &load{key: key{x.segment.ID, chunkKind, from.pos}, segment: x.segment, size: x.loadSize(i)}
 	l.run = func(ctx context.Context) (func(), error) {
 		file := r.space.create(l.size)
 		check := checker{

@@ -80,6 +80,22 @@ func TestBrokenObjectsAreNamed(t *testing.T) {
 	}
 }
 
+func TestSegmentThatRetentionHasJustDeletedIsNoDamage(t *testing.T) {
+	for _, expired := range []bool{false, true} {
+		run(t, func(f *fixture) {
+			p := f.upload(1, []int{100}, nil)
+			p.expired = expired
+			f.must(f.store.Delete(f.t.Context(), p.segments[0].name.Log()))
+			if err := f.read(p, 0); err == nil {
+				f.t.Fatal("a deleted segment was read")
+			}
+			if damage := f.Stats().Damage; (damage == nil) != expired {
+				f.t.Errorf("with expired=%t, the damage is %v", expired, damage)
+			}
+		})
+	}
+}
+
 func TestOffsetIndexIsOnlyAHint(t *testing.T) {
 	run(t, func(f *fixture) {
 		for round := range 40 {

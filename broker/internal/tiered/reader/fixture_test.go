@@ -46,6 +46,7 @@ type fixture struct {
 // partition is what was uploaded. Each batch has two offsets.
 type partition struct {
 	*replica.Partition
+	expired  bool // retention has deleted its segments, which are still listed
 	segments []segment
 	batches  [][]byte
 }
@@ -109,6 +110,10 @@ func (c catalog) Find(p *replica.Partition, offset int64) (replica.RemoteSegment
 }
 
 func (c catalog) CopiedEnd(p *replica.Partition) (int64, error) { return c[p].end(), nil }
+
+func (c catalog) MayBeDeleted(p *replica.Partition, _ replica.RemoteSegment) bool {
+	return c[p].expired
+}
 
 // upload adds a partition with equal segments. edit may be nil.
 func (f *fixture) upload(segments int, valueSizes []int, edit func(*layout.Indexes)) *partition {

@@ -40,7 +40,7 @@ func (r *Reader) lockedIndexOf(s segment) (*index, error) {
 
 func (r *Reader) indexLoad(s segment) *load {
 	k := key{id: s.ID, kind: indexKind}
-	return &load{key: k, run: func(ctx context.Context) (func(), error) {
+	return &load{key: k, segment: s, run: func(ctx context.Context) (func(), error) {
 		m, err := layout.ReadManifest(ctx, r.config.Store, s.name)
 		if err != nil {
 			return nil, fmt.Errorf("the manifest of %s: %w", s.name, err)

@@ -8,6 +8,7 @@ import (
 
 	"gregor/broker/internal/core/setting"
 	"gregor/broker/internal/replication/replica"
+	"gregor/broker/internal/tiered/objectstore"
 	"gregor/log"
 )
 
@@ -37,8 +38,9 @@ const (
 
 // load brings one thing into its cache, for any number of readers. It does not end with their requests.
 type load struct {
-	key  key
-	size int64 // of a chunk; otherwise 0
+	key     key
+	segment segment
+	size    int64 // of a chunk; otherwise 0
 	// run reads from the store without the lock, and returns what to do with the result under it.
 	run func(context.Context) (keep func(), err error)
 	// then, if set, is called under the lock after a success.
@@ -153,16 +155,25 @@ func (r *Reader) start(l *load, ahead bool) bool {
 		r.closeEvicted()
 		r.space.measure()
 		keep, err := l.run(r.ctx)
-		r.warn(err)
+		// The reader's next fetch goes to the leader, or finds its offset out of range.
+		expired := errors.Is(err, objectstore.ErrNotFound) &&
+			r.config.Segments.MayBeDeleted(l.segment.partition, l.segment.RemoteSegment)
+		if !expired {
+			r.report(err)
+		}
 		r.complete(l, keep, err)
 	})
 	return true
 }
 
-func (r *Reader) warn(err error) {
+// report logs the failure of a load, and keeps damage for the health check.
+func (r *Reader) report(err error) {
 	switch {
 	case err == nil || r.ctx.Err() != nil:
 	case isDamage(err):
+		r.mu.Lock()
+		r.stats.Damage, r.stats.DamagedAt = err, time.Now()
+		r.mu.Unlock()
 		if r.damageWarnings.Allow() {
 			r.config.Logger.Error("a remote segment cannot be read; restore its objects from a copy of the bucket, "+
 				"or move its consumers past it", "error", err)
@@ -185,7 +196,6 @@ func (r *Reader) complete(l *load, keep func(), err error) {
 		r.forget(l)
 	case isDamage(err):
 		l.err, l.retryAt = damageError{err}, now.Add(damageBackoff)
-		r.stats.Damage, r.stats.DamagedAt = err, now
 		l.end()
 	default:
 		l.err, l.retryAt, r.loads.outage = err, now.Add(outageBackoff), err

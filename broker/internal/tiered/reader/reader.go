@@ -43,6 +43,8 @@ type Segments interface {
 	Find(p *replica.Partition, offset int64) (s replica.RemoteSegment, found bool, err error)
 	// CopiedEnd returns the offset after the last segment, or 0.
 	CopiedEnd(p *replica.Partition) (int64, error)
+	// MayBeDeleted reports whether retention may have deleted a segment since Find has returned it.
+	MayBeDeleted(p *replica.Partition, s replica.RemoteSegment) bool
 }
 
 // Config is what a Reader needs.
@@ -171,12 +173,13 @@ func (r *Reader) notKnownYet(cause error) error {
 // segment is a remote segment with the name of its objects.
 type segment struct {
 	replica.RemoteSegment
-	name layout.Name
+	name      layout.Name
+	partition *replica.Partition
 }
 
 func named(p *replica.Partition, s replica.RemoteSegment) segment {
 	name := layout.Name{Topic: p.Topic.Name, TopicID: p.Topic.ID, Partition: p.Index, StartOffset: s.Start, ID: s.ID}
-	return segment{s, name}
+	return segment{s, name, p}
 }
 
 // Read implements replica.RemoteReader.

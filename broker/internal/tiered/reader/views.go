@@ -38,3 +38,8 @@ func (v views) CopiedEnd(p *replica.Partition) (int64, error) {
 	}
 	return view.Highest() + 1, nil
 }
+
+// MayBeDeleted is always true on a follower, which learns of a deletion only afterwards.
+func (views) MayBeDeleted(p *replica.Partition, s replica.RemoteSegment) bool {
+	return !p.Leadership().IsLeader || s.End <= p.Log.StartOffset()
+}
