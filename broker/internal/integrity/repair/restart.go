@@ -74,12 +74,25 @@ func (r *Repairer) Prepare(ctx context.Context) error {
 			rebuilt = append(rebuilt, one.faulty)
 		}
 	}
-	if len(rebuilt) > 0 {
-		r.logger.Warn("replicas lack committed records; they are out of the ISR until they have copied them from "+
-			"their leaders", "partitions", len(rebuilt), "first", rebuilt[0].id.String(), "reason", rebuilt[0].cause)
-	}
+	r.reportRebuilt(rebuilt)
 	r.start()
 	return nil
+}
+
+// reportRebuilt does not warn of a log that is missing on the usual disks, and of which they have no checkpoint. Its
+// replica was created or moved while the broker was down.
+func (r *Repairer) reportRebuilt(rebuilt []*faultyReplica) {
+	lost := slices.DeleteFunc(slices.Clone(rebuilt), func(l *faultyReplica) bool {
+		checkpointed, _ := r.config.Dirs.EndAtLastStop(l.id)
+		return l.kind == missing && !r.runs.newDirectory && checkpointed == 0
+	})
+	if n := len(rebuilt) - len(lost); n > 0 {
+		r.logger.Info("replicas have no log on this broker yet, and are copied from their leaders", "partitions", n)
+	}
+	if len(lost) > 0 {
+		r.logger.Warn("replicas lack committed records; they are out of the ISR until they have copied them from "+
+			"their leaders", "partitions", len(lost), "first", lost[0].id.String(), "reason", lost[0].cause)
+	}
 }
 
 // reportOutdated names the way out for partitions whose only electable replica is an old copy.

@@ -62,6 +62,8 @@ type runs struct {
 	evidence map[logdir.TopicPartition]election.Evidence
 	// outdated says that examine has found an old copy of a directory.
 	outdated bool
+	// newDirectory says that it has found one that no earlier run has used.
+	newDirectory bool
 
 	mu     sync.Mutex
 	stamps map[string]stamp // by log directory
@@ -121,7 +123,7 @@ func (r *runs) examine(ctx context.Context) error {
 			}
 		}
 		if s.Directory == "" {
-			s.Directory = rand.Text()
+			s.Directory, r.newDirectory = rand.Text(), true
 		}
 		r.stamps[dir.Path], r.latest = s, max(r.latest, s.Run)
 	}

@@ -269,3 +269,28 @@ func TestRestartedLeaderGivesWayToARegisteredReplica(t *testing.T) {
 		c.wantRepaired("first", "second", "third")
 	})
 }
+
+func TestOnlyALostLogIsAWarning(t *testing.T) {
+	for name, lose := range map[string]func(c repairCluster) error{
+		"nothing":       nil,
+		"the disk":      func(c repairCluster) error { return os.RemoveAll(c.Dirs[2]) },
+		"the partition": func(c repairCluster) error { return os.RemoveAll(c.dir(2)) },
+	} {
+		brokertest.Subtest(t, name, func(t testing.TB) {
+			c := startCluster(t, 1, 2)
+			c.Brokers[2].Stop()
+			c.Controller().Change(brokertest.ToolTopic("new", `"0":[1,2]`))
+			if lose != nil {
+				brokertest.Must(t, lose(c))
+			}
+			var logged kafkatest.LogBuffer
+			warnings := slog.NewTextHandler(&logged, &slog.HandlerOptions{Level: slog.LevelWarn})
+			c.StartWith(2, broker.Config{Logger: slog.New(warnings)})
+			c.WaitForISR("new", 0, 1, 2)
+			warned := strings.Contains(logged.String(), "new-0") || strings.Contains(logged.String(), topic+"-0")
+			if warned != (lose != nil) {
+				t.Errorf("the warnings are:\n%s", logged.String())
+			}
+		})
+	}
+}
