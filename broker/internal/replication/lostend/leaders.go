@@ -243,7 +243,7 @@ func (k *Keeper) examineElection(ctx context.Context, w *waiter, loss *Report) e
 		return nil
 	}
 	loss.Cause, loss.LeaderEpoch = UncleanElection, state.UncleanEpoch
-	if last >= 0 && election.Jumped(last, state.UncleanEpoch) {
+	if election.Jumped(max(last, 0), state.UncleanEpoch) {
 		loss.Cause = Recovery
 	}
 	return nil

@@ -8,6 +8,7 @@ import (
 	"sync"
 	"time"
 
+	"gregor/broker/controller"
 	"gregor/broker/internal/core/cluster"
 	"gregor/broker/internal/core/decision"
 	"gregor/broker/internal/core/health"
@@ -104,8 +105,8 @@ func (v *View) Review(ctx context.Context) error {
 	}
 	byTopic := groupByTopic(current)
 	topics := slices.Sorted(maps.Keys(byTopic))
-	shown := topics[:min(len(topics), maxTopics)]
-	readers := v.recentReaders(ctx, shown)
+	readers := v.recentReaders(ctx, topics)
+	shown := mostUrgent(topics, readers)
 	var problems []problem.Problem
 	for _, topic := range shown {
 		problems = append(problems, v.problemOf(byTopic[topic], groupsOf(byTopic[topic], readers)))
@@ -131,6 +132,17 @@ func (v *View) recentReaders(ctx context.Context, topics []string) []lostend.Pos
 	return v.readers
 }
 
+// mostUrgent returns the topics that get a problem of their own. Those that groups read come first.
+func mostUrgent(topics []string, readers []lostend.Position) []string {
+	read := map[string]bool{}
+	for _, at := range readers {
+		read[at.Topic] = true
+	}
+	first := slices.DeleteFunc(slices.Clone(topics), func(topic string) bool { return !read[topic] })
+	rest := slices.DeleteFunc(slices.Clone(topics), func(topic string) bool { return read[topic] })
+	return slices.Concat(first, rest)[:min(len(topics), maxTopics)]
+}
+
 func groupByTopic(reports []lostend.Report) map[string][]lostend.Report {
 	byTopic := map[string][]lostend.Report{}
 	for _, r := range reports {
@@ -154,6 +166,9 @@ func (v *View) problemOf(reports []lostend.Report, groups []string) problem.Prob
 		p.Detail = "it concerns " + nameGroups(groups)
 	}
 	p.Fix = "check what was written just before that, produce it again, and then clear this report"
+	if controller.IsInternal(r.Topic) {
+		p.Fix = "expect the coordinators to have older state, so that groups may get records again; then clear this report"
+	}
 	p.Command = advice.Command("repair", problem.RecordsLost.Name, "--topic="+r.Topic)
 	if r.Cause == lostend.BehindBackup {
 		p.Fix = "restore them into a new topic while the backup still has them"
@@ -177,7 +192,7 @@ func (v *View) Items(ctx context.Context) (items []decision.Item, _ error) {
 			Name: "accept", Effect: "clear this report; no record or offset changes",
 			Do: func(ctx context.Context, _ relay.Caller) error { return v.accept(ctx, reports) },
 		}
-		remedy := "produce the records again if they are needed"
+		remedy := p.Fix
 		if reports[len(reports)-1].Cause == lostend.BehindBackup {
 			remedy = fmt.Sprintf("%s: %s", p.Fix, p.Command)
 		}
