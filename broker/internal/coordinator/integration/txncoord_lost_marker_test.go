@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"log/slog"
 	"slices"
 	"strings"
 	"testing"
@@ -52,6 +53,12 @@ func (c lossyCluster) loseEnd() {
 		kafkatest.Do[*kmsg.ElectLeadersResponse](c.Controller().Dial(), 2, elect)
 		return c.Brokers[2].Partition("out", 0).CheckLeader()
 	})
+}
+
+// restartCoordinator makes the coordinator forget what is not in its log.
+func (c lossyCluster) restartCoordinator() {
+	c.Brokers[0].Stop()
+	c.Start(0)
 }
 
 // write adds a record to the producer's transaction, and retries as a client would.
@@ -122,8 +129,7 @@ func TestLostMarkerOutlastsLaterTransactionsAndTheCoordinator(t *testing.T) {
 		}
 		c.write(p, "out")
 		c.end(p, !commit)
-		c.Brokers[0].Stop()
-		c.Start(0)
+		c.restartCoordinator()
 		c.loseEnd()
 		c.wantOutcomes(map[int64]bool{0: commit})
 	})
@@ -157,6 +163,92 @@ func TestNextMarkerDoesNotEndATransactionWithALostMarker(t *testing.T) {
 	})
 }
 
+// withRunningProducer runs a test for each outcome of a transaction of version 1 at offset 2. Only the leader has its
+// marker. The transaction before it, at offset 0, has the same epoch and the other outcome.
+func withRunningProducer(t *testing.T, test func(c lossyCluster, p *kafkatest.TxnClient, commit bool)) {
+	for _, commit := range []bool{true, false} {
+		brokertest.Subtest(t, fmt.Sprintf("commit=%v", commit), func(t testing.TB) {
+			c := startLossy(t)
+			p := c.Brokers[0].Dial().InitTxn("t", false)
+			c.writeNext(p)
+			c.end(p, !commit)
+			c.writeNext(p)
+			c.stopFollower()
+			c.end(p, commit)
+			test(c, p, commit)
+		})
+	}
+}
+
+// writeNext writes to out, and advances the producer's sequence.
+func (c lossyCluster) writeNext(p *kafkatest.TxnClient) {
+	c.t.Helper()
+	c.write(p, "out")
+	p.Producer.Sequence++
+}
+
+func TestMarkerOfTheSameEpochDoesNotEndATransactionWithALostMarker(t *testing.T) {
+	withRunningProducer(t, func(c lossyCluster, p *kafkatest.TxnClient, commit bool) {
+		for _, outcome := range []bool{commit, !commit} {
+			c.writeNext(p)
+			c.end(p, outcome)
+		}
+		c.writeNext(p)
+		c.Brokers[1].Kill()
+		kafkatest.WantCode(c.t, "end", p.End(!commit), nil)
+		c.loseEnd()
+		waittest.For(c.t, func() bool { return !isEnding(p.Client) })
+		c.wantOutcomes(map[int64]bool{0: !commit, 2: commit})
+	})
+}
+
+func TestWriteOfTheSameEpochDoesNotAdoptATransactionWithALostMarker(t *testing.T) {
+	withRunningProducer(t, func(c lossyCluster, p *kafkatest.TxnClient, commit bool) {
+		kafkatest.WantCode(c.t, "add", p.AddPartitions("out", 0), nil)
+		c.loseEnd()
+		c.writeNext(p)
+		next := c.Brokers[2].Partition("out", 0).Log.EndOffset() - 1
+		c.end(p, !commit)
+		c.wantOutcomes(map[int64]bool{2: commit, next: !commit})
+	})
+}
+
+func TestRunningTransactionKeepsItsRecordsAfterALostEnd(t *testing.T) {
+	for _, commit := range []bool{true, false} {
+		brokertest.Subtest(t, fmt.Sprintf("commit=%v", commit), func(t testing.TB) {
+			c := startLossy(t)
+			p := c.Brokers[0].Dial().InitTxn("t", false)
+			c.writeNext(p)
+			c.end(p, !commit)
+			c.writeNext(p)
+			c.stopFollower()
+			c.loseEnd()
+			c.writeNext(p)
+			if open := c.Brokers[2].Partition("out", 0).Log.OpenTransactions(); open[0].TxnFirstOffset != 2 {
+				t.Errorf("the open transactions are %+v, want the one at offset 2", open)
+			}
+			c.end(p, commit)
+			c.wantOutcomes(map[int64]bool{0: !commit, 2: commit})
+		})
+	}
+}
+
+func TestSharedOutcomeIsLoggedIfTheCoordinatorHasNoEvidence(t *testing.T) {
+	withRunningProducer(t, func(c lossyCluster, p *kafkatest.TxnClient, commit bool) {
+		var lines kafkatest.LogBuffer
+		c.Configs[2].Logger = slog.New(slog.NewTextHandler(&lines, nil))
+		c.writeNext(p)
+		c.restartCoordinator()
+		c.loseEnd()
+		p.Client = c.Brokers[0].Dial()
+		c.end(p, !commit)
+		c.wantOutcomes(map[int64]bool{2: !commit})
+		if n := strings.Count(lines.String(), "share the outcome of the producer's next marker"); n != 1 {
+			c.t.Errorf("got %d warnings, want 1:\n%s", n, lines.String())
+		}
+	})
+}
+
 // All three transactions are in one question, so the end of the last shows that the others have been judged.
 func TestLostMarkerIsNotGuessed(t *testing.T) {
 	brokertest.Run(t, func(t testing.TB) {
@@ -174,6 +266,7 @@ func TestLostMarkerIsNotGuessed(t *testing.T) {
 		c.end(mixed, false)
 		c.write(mixed, "other")
 		c.end(mixed, true)
+		c.restartCoordinator()
 		c.loseEnd()
 
 		stored := c.Brokers[2].Partition("out", 0).Log

@@ -13,7 +13,8 @@ import (
 
 // A partition knows an open transaction only by its producer id and epoch. With transaction version 2 these name one
 // transaction. Below it they name all transactions until the next InitProducerId, so the outcome is known only if the
-// coordinator has seen all of them, and all have ended the same way.
+// coordinator has seen all of them, and all have ended the same way, or if a leader has reported the records that a
+// marker has ended; see endedRecords.
 
 // askVerdicts asks a broker what its coordinators know of some open transactions.
 const askVerdicts = relay.Question[[]openTxn, verdicts]("txn.verdicts")
@@ -29,6 +30,7 @@ const (
 type openTxn struct {
 	Producer txn.Producer
 	At       txn.Partition
+	Records  openRecords `json:",omitzero"` // set if the log has skipped offsets after the first of them
 }
 
 // verdict is what a coordinator knows of an openTxn. Brokers exchange the numbers, and the highest one counts.
@@ -75,6 +77,10 @@ type history struct {
 	writer    txn.Producer
 	undecided bool
 	gaps      int // histories.gaps at the latest state
+
+	committed bool // the latest decision
+	turns     int  // counts the decisions that differ from the one before
+	ended     endedRecords
 }
 
 // observe takes a durable state. Repeating one changes nothing.
@@ -104,6 +110,10 @@ func (h *history) decide(commit, ownEpoch bool) {
 	s.whole = s.whole || ownEpoch
 	s.committed = s.committed || commit
 	s.aborted = s.aborted || !commit
+	if commit != h.committed {
+		h.committed = commit
+		h.turns++
+	}
 }
 
 // spanOf returns the span of the latest producer, and begins one if it is new.
@@ -130,7 +140,7 @@ func (h *history) interrupt() {
 	}
 }
 
-// judge returns the verdict on a transaction of the id, whose state is t.
+// judge returns the verdict that the epoch of a transaction allows. The state of the id is t.
 func (h *history) judge(t *txn.Txn, open openTxn) verdict {
 	if h.writer == open.Producer && t.Includes(open.At) {
 		return verdictRunning
@@ -214,14 +224,23 @@ func (all *histories) findOwners(owners map[int64]string) {
 	}
 }
 
-// judge is history.judge. The slot of t is locked.
-func (all *histories) judge(t *txn.Txn, open openTxn) verdict {
+// judge returns the verdict on a transaction of t, whose slot is locked. final is set if the verdict is on these very
+// records, so that no later transaction can change it.
+func (all *histories) judge(t *txn.Txn, open openTxn) (v verdict, final bool) {
 	all.mu.Lock()
 	defer all.mu.Unlock()
-	if h := all.byID[t.ID()]; h != nil {
-		return h.judge(t, open)
+	h := all.byID[t.ID()]
+	if h == nil {
+		return verdictNone, false
 	}
-	return verdictNone
+	switch commit, known := h.ended.outcome(open); {
+	case !known:
+		return h.judge(t, open), false
+	case commit:
+		return verdictCommitted, true
+	default:
+		return verdictAborted, true
+	}
 }
 
 // confirmation receives the reply to txn.Txn.Confirm.
@@ -272,8 +291,9 @@ func (p *shard) judge(open []openTxn, found []verdict, confirmations map[int]con
 				found[i] = verdictUnconfirmed // the shard has been unloaded, or the id has just expired
 				return txn.Effects{}
 			}
-			found[i] = p.histories.judge(t, o)
-			if found[i] < verdictAborted || t.Producer() != o.Producer {
+			var final bool
+			found[i], final = p.histories.judge(t, o)
+			if final || found[i] < verdictAborted || t.Producer() != o.Producer {
 				return txn.Effects{}
 			}
 			confirmations[i] = make(confirmation, 1)

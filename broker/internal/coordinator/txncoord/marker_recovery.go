@@ -24,7 +24,8 @@ import (
 // as that stays open. It writes the marker if they know the outcome. If not, the transaction is left to an operator.
 //
 // Any marker ends all open records of its producer. So the producer's later transactions are held back in that
-// partition until the coordinators have answered.
+// partition until the coordinators have answered. What has the epoch of the open records usually belongs to them, and
+// is held back only if the log has skipped offsets since they began.
 
 const (
 	// firstQuestion lets one question cover all partitions of an election.
@@ -238,7 +239,10 @@ func (r *MarkerRecovery) settle(ctx context.Context, open []suspect) {
 func (r *MarkerRecovery) gatherVerdicts(ctx context.Context, open []suspect) []verdict {
 	question := make([]openTxn, len(open))
 	for i, t := range open {
-		question[i] = openTxn{txn.Producer{ID: t.producerID, Epoch: t.seen.Epoch}, nameOf(t.partition)}
+		question[i] = openTxn{Producer: txn.Producer{ID: t.producerID, Epoch: t.seen.Epoch}, At: nameOf(t.partition)}
+		if skipsAfter(t.partition, t.firstOffset) {
+			question[i].Records = openRecordsOf(t.partition, t.seen)
+		}
 	}
 	replies, silent, _ := relay.AskAll(ctx, r.self, askVerdicts, question)
 	found, searched := make([]verdict, len(open)), map[int32]bool{}
@@ -274,7 +278,7 @@ func (c *Coordinator) writeMissingMarker(p *replica.Partition, t log.ProducerInf
 	}
 	// Offsets of groups have no sequence numbers, so a protocol.HangingAbort would not notice further ones.
 	unchanged := func(now log.ProducerInfo) bool { return now == t }
-	if c.appendMarker(p, m, unchanged, unawaited{}) == nil {
+	if _, err := c.appendMarker(p, m, unchanged, unawaited{}); err == nil {
 		c.config.Logger.Info("wrote a missing transaction marker, with the outcome that the coordinator has",
 			"topic", p.Topic.Name, "partition", p.Index, "producer", t.ProducerID, "first_offset", t.TxnFirstOffset,
 			"commit", commit)
@@ -290,17 +294,23 @@ func (unawaited) Stored(uint64, *kerr.Error) {}
 // holdsWrite reports whether a write must be retried, because it would join an earlier transaction of its producer.
 func (r *MarkerRecovery) holdsWrite(p *replica.Partition, sender txn.Producer) bool {
 	open, ok := p.Log.Producer(sender.ID)
-	if !ok || open.TxnFirstOffset < 0 || sender.Epoch <= open.Epoch {
+	if !ok || open.TxnFirstOffset < 0 || sender.Epoch < open.Epoch {
+		return false
+	}
+	mayBeOwn := sender.Epoch == open.Epoch
+	if mayBeOwn && !skipsAfter(p, open.TxnFirstOffset) {
 		return false
 	}
 	t := r.lookUp(p, open)
 	if t == nil {
 		return false
 	}
-	if r.holds(t, false) {
+	if r.holds(t, mayBeOwn) {
 		return true
 	}
-	r.warnOfMerge(t)
+	if !mayBeOwn {
+		r.warnOfMerge(t)
+	}
 	return false
 }
 
@@ -318,12 +328,11 @@ func (r *MarkerRecovery) holdsMarker(p *replica.Partition, m producer.Marker) bo
 	if t == nil {
 		return false
 	}
+	lostEnd := skipsAfter(p, t.firstOffset)
 	// Below version 2, the next epoch is that of a later transaction, or of an abort by the coordinator.
-	if ahead > 0 && r.holds(t, ahead == 1) {
+	if (ahead > 0 || lostEnd) && r.holds(t, ahead <= 1) {
 		return true
 	}
-	end := p.Log.EndOffset()
-	lostEnd := p.Log.Tier().Skips().Count(t.firstOffset, end) < end-t.firstOffset
 	if ahead > 1 || (lostEnd && open.Epoch != protocol.HighestEpoch) {
 		r.warnOfMerge(t)
 	}
@@ -342,7 +351,7 @@ func (r *MarkerRecovery) lookUp(p *replica.Partition, open log.ProducerInfo) *in
 	return r.inherit(p, epoch, open)
 }
 
-// holds reports whether the producer must wait for the recovery. mayBeOwn is set for what may be the marker of t.
+// holds reports whether the producer must wait for the recovery. mayBeOwn is set for what may be part of t.
 func (r *MarkerRecovery) holds(t *inherited, mayBeOwn bool) bool {
 	r.mu.Lock()
 	defer r.mu.Unlock()

@@ -70,7 +70,9 @@ func (d *delivery) attempt(t *txn.Txn, now txn.Instant) txn.Effects {
 	case isLedElsewhere(part):
 		c.sendMarker(part.Leadership().Leader, remoteMarker{d, marker})
 	default:
-		if err := c.appendMarker(part, marker, nil, d); err != nil && d.conclude(err) {
+		ended, err := c.appendMarker(part, marker, nil, d)
+		d.noteEnded(ended)
+		if err != nil && d.conclude(err) {
 			return d.marked(t, now)
 		}
 	}
@@ -143,23 +145,24 @@ func (d *delivery) subject() []any {
 
 // appendMarker ends a producer's transaction in a local partition. If it succeeds, w is told when the marker is
 // committed, which is also when read_committed consumers see it. only is nil unless the marker is for one hanging
-// transaction, and reports whether the producer's state is still that of this transaction.
+// transaction, and reports whether the producer's state is still that of this transaction. Below transaction
+// version 2, it returns the records that the marker has ended.
 func (c *Coordinator) appendMarker(
 	p *replica.Partition, m producer.Marker, only func(log.ProducerInfo) bool, w coordinator.Waiter,
-) error {
+) (ended openRecords, err error) {
 	if err := p.CheckLeader(); err != nil {
-		return err
+		return ended, err
 	}
 	if m.ProducerID < 0 || m.Epoch < 0 {
-		return kerr.InvalidProducerEpoch
+		return ended, kerr.InvalidProducerEpoch
 	}
 	if err := p.Topic.CheckNotMirror(kerr.PolicyViolation); err != nil && only != nil {
-		return err
+		return ended, err
 	}
 	if err := p.CheckMinISR(); err != nil {
-		return err
+		return ended, err
 	}
-	err := p.Verifications.WriteMarker(m.ProducerID, func() error {
+	err = p.Verifications.WriteMarker(m.ProducerID, func() error {
 		if only != nil {
 			if state, ok := p.Log.Producer(m.ProducerID); !ok || !only(state) {
 				return kerr.InvalidTxnState
@@ -176,12 +179,17 @@ func (c *Coordinator) appendMarker(
 			c.Track(p, w, log.Appended{LastOffset: -1})
 			return nil
 		}
+		open, ok := p.Log.Producer(m.ProducerID)
 		appended, err := p.Log.AppendMarker(m, p.LeaderEpoch())
-		if err == nil {
-			c.Track(p, w, appended)
+		if err != nil {
+			return err
 		}
-		return err
+		if ok && m.Version < 2 {
+			ended = openRecordsOf(p, open)
+		}
+		c.Track(p, w, appended)
+		return nil
 	})
 	c.config.DiskAlarm.NoteAppend(err)
-	return err
+	return ended, err
 }

@@ -19,30 +19,35 @@ type markerKey struct {
 	at       txn.Partition
 }
 
-// requestMarkers sends one request, and returns a function that gives the outcome of each of its markers.
+// requestMarkers sends one request, and returns a function that gives the outcome of each of its markers. That
+// function also notes what the leader has reported, so it must be called only for a delivery that still waits.
 func (c *Coordinator) requestMarkers(ctx context.Context, to int32, markers []remoteMarker) func(remoteMarker) error {
 	if to == unknownLeader {
 		return c.resolveUnknown(ctx, markers)
 	}
-	codes := make(map[markerKey]int16, len(markers))
+	results := make(map[markerKey]*kmsg.WriteTxnMarkersResponseMarkerTopicPartition, len(markers))
 	kresp, err := c.config.Peers.Request(ctx, to, markersRequest(markers))
 	if resp, ok := kresp.(*kmsg.WriteTxnMarkersResponse); ok {
 		for _, m := range resp.Markers {
 			for _, t := range m.Topics {
-				for _, p := range t.Partitions {
-					codes[markerKey{m.ProducerID, txn.Partition{Topic: t.Topic, Number: p.Partition}}] = p.ErrorCode
+				for i := range t.Partitions {
+					p := &t.Partitions[i]
+					results[markerKey{m.ProducerID, txn.Partition{Topic: t.Topic, Number: p.Partition}}] = p
 				}
 			}
 		}
 	}
 	return func(m remoteMarker) error {
-		switch code, answered := codes[markerKey{m.marker.ProducerID, m.at}]; {
+		result := results[markerKey{m.marker.ProducerID, m.at}]
+		switch {
 		case err != nil:
 			return err
-		case !answered:
+		case result == nil:
 			return fmt.Errorf("the response of broker %d leaves the partition out", to)
-		case code != 0:
-			return fmt.Errorf("broker %d: %w", to, kerr.ErrorForCode(code))
+		}
+		m.noteEnded(decodeOpenRecords(protocol.Tagged(&result.UnknownTags, protocol.EndedTag)))
+		if result.ErrorCode != 0 {
+			return fmt.Errorf("broker %d: %w", to, kerr.ErrorForCode(result.ErrorCode))
 		}
 		return nil
 	}
@@ -73,6 +78,7 @@ func (c *Coordinator) resolveUnknown(ctx context.Context, markers []remoteMarker
 // markersRequest builds a request with one entry for each producer, as Kafka does.
 func markersRequest(markers []remoteMarker) *kmsg.WriteTxnMarkersRequest {
 	req := kmsg.NewPtrWriteTxnMarkersRequest()
+	req.UnknownTags.Set(protocol.EndedTag, []byte{1})
 	entries := make(map[producer.Marker]int)
 	for i := range markers {
 		m := markers[i].stamped

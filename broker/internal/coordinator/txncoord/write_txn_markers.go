@@ -36,10 +36,12 @@ const (
 //     leave the transaction open.
 //   - Version 2 has the transaction version. From 2 on, the marker's epoch must be above the transaction's (KIP-890).
 //   - With a protocol.AbortCondition, a transaction that has ended or got more records is INVALID_TXN_STATE.
+//   - With protocol.EndedTag, a partition reports the records that its marker has ended, even if that times out.
 func (c *Coordinator) handleWriteTxnMarkers(_ context.Context, req api.Request) wire.Reply {
 	r := req.Body.(*kmsg.WriteTxnMarkersRequest)
 	resp := kmsg.NewPtrWriteTxnMarkersResponse()
 	p := &pendingMarkers{wake: req.Wake, resp: resp, only: stillHangs(protocol.AbortCondition(r))}
+	p.reportsEnded = protocol.Tagged(&r.UnknownTags, protocol.EndedTag) != nil
 	denied := authorizeMarkers(req)
 	resp.Markers = make([]kmsg.WriteTxnMarkersResponseMarker, len(r.Markers))
 	for i := range r.Markers {
@@ -79,9 +81,13 @@ func (c *Coordinator) markTopic(
 			continue
 		}
 		w := &requestedMarker{res: res, partition: part, wake: p.wake}
-		if err := c.appendMarker(part, m, p.only, w); err != nil {
+		ended, err := c.appendMarker(part, m, p.only, w)
+		if err != nil {
 			res.fail(err)
 			continue
+		}
+		if p.reportsEnded && ended.Known {
+			res.UnknownTags.Set(protocol.EndedTag, ended.encode())
 		}
 		p.markers = append(p.markers, w)
 	}
@@ -104,6 +110,8 @@ type pendingMarkers struct {
 	resp    *kmsg.WriteTxnMarkersResponse
 	markers []*requestedMarker // in flight
 	only    func(log.ProducerInfo) bool
+
+	reportsEnded bool // the request has protocol.EndedTag
 
 	began           time.Time
 	followerTimeout time.Duration
