@@ -57,6 +57,9 @@ func (h *history) decode(r reading) (map[*entry][]sighting, error) {
 		for record := (batch.Record{}); reader.Next(&record); {
 			name, _ := record.Headers.Lookup(nameHeader)
 			e, err := h.identify(name, record.Key, record.Value)
+			if err == nil {
+				err = h.checkOffset(e, record.Offset)
+			}
 			if err != nil {
 				return nil, err
 			}
@@ -197,7 +200,7 @@ func (r *drawnRun) audit(h *history, whole bool, risks risk) (int, error) {
 	if listed.ErrorCode != 0 {
 		return 0, refusal(leader, listed.ErrorCode)
 	}
-	// A start that has gone back may have brought deleted records with it, and a loss may have reused any offset.
+	// A start that has gone back may have brought deleted records with it, and a loss may have taken audited ones.
 	got.whole = whole || risks != 0 || listed.Offset < max(h.start, h.trimRequested)
 	got.from = listed.Offset
 	if !got.whole {

@@ -25,7 +25,7 @@ const (
 var (
 	// ErrStuck is the violation of a consumer that gets no new record on a whole cluster.
 	ErrStuck = errors.New("a consumer is stuck")
-	// ErrSkipped is the violation of a record that is in the log, and for which a consumer got neither it nor an error.
+	// ErrSkipped is the violation of a record that is in the log, and that a consumer has not got.
 	ErrSkipped = errors.New("a consumer has skipped a record")
 )
 
@@ -44,7 +44,6 @@ type consumer struct {
 	mu       sync.Mutex
 	received map[*entry]bool
 	newest   map[*history]time.Time // when the newest record that it has received was sent
-	toldAt   map[*history]time.Time // when it was last told of a loss
 	lastErr  error
 }
 
@@ -56,7 +55,7 @@ func (r *drawnRun) newConsumer(t *drawnTopic, kind workload) *consumer {
 	c := &consumer{
 		run: r, topic: t, kind: kind, random: r.fork(),
 		name:     fmt.Sprint(t.identity, ".", slices.Index(consumerKinds(), kind)),
-		received: map[*entry]bool{}, newest: map[*history]time.Time{}, toldAt: map[*history]time.Time{},
+		received: map[*entry]bool{}, newest: map[*history]time.Time{},
 	}
 	c.slow = c.random.IntN(2) == 0 || kind == slowReaders
 	return c
@@ -133,13 +132,10 @@ func (c *consumer) poll(ctx context.Context, client *kgo.Client) {
 	}
 }
 
-func (c *consumer) noteError(_ string, index int32, err error) {
+func (c *consumer) noteError(_ string, _ int32, err error) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	c.lastErr = err
-	if loss := (*kgo.ErrDataLoss)(nil); errors.As(err, &loss) {
-		c.toldAt[c.topic.history(index)] = time.Now()
-	}
 }
 
 func (c *consumer) receive(record *kgo.Record) {
@@ -198,7 +194,7 @@ func (c *consumer) checkComplete(h *history, before time.Time) error {
 	defer h.mu.Unlock()
 	for _, e := range h.entries {
 		due := e.ackedBefore(before) && !e.gone && !h.mayBeCompacted(e)
-		if due && !c.received[e] && !e.sent.Before(c.toldAt[h]) {
+		if due && !c.received[e] {
 			return fmt.Errorf("%s lacks %s of %s%s; its last error is %v", c, e, h.name, afterRisk(h), c.lastErr)
 		}
 	}

@@ -343,18 +343,20 @@ func (r *drawnRun) awaitNewRecords(since time.Time) {
 	}
 }
 
-// auditTopic checks the records of a topic, and that an unclean election which has lost some was reported.
+// auditTopic checks the records of a topic, and that a loss was reported.
 func (r *drawnRun) auditTopic(t *drawnTopic, whole bool) {
 	risks := t.allowed.takeRisks()
+	hasLost := false
 	for _, h := range t.histories() {
 		r.await(ErrRecords, "reading "+h.name, promisedWait, func() error {
 			lost, err := r.audit(h, whole, risks)
-			if errors.Is(err, ErrUndeleted) {
+			if errors.Is(err, ErrUndeleted) || errors.Is(err, ErrReusedOffset) {
 				r.failf("%w%s", err, afterRisk(h))
 			}
 			if lost == 0 {
 				return err
 			}
+			hasLost = true
 			r.journal.printf("%s has lost %d acknowledged records, which this seed allows", h.name, lost)
 			subject := fmt.Sprintf("topic=%s partition=%d ", h.topic, h.index)
 			if risks == ofUncleanElection && !r.journal.hasLine("unclean leader election", subject) {
@@ -362,6 +364,9 @@ func (r *drawnRun) auditTopic(t *drawnTopic, whole bool) {
 			}
 			return nil
 		})
+	}
+	if hasLost {
+		r.await(ErrRecords, "reporting the loss", promisedWait, func() error { return r.checkLossReported(t.name) })
 	}
 }
 

@@ -103,7 +103,7 @@ func (r *drawnRun) startWriters(t *drawnTopic) {
 		h := &history{
 			partition: &partition{topic: t.name, index: i, rush: make(chan struct{}, 1)},
 			name:      fmt.Sprint(t.identity, "-", i), allowed: t.allowed,
-			lastOfKey: map[string]int{}, ambiguous: map[string]bool{},
+			lastOfKey: map[string]int{}, byOffset: map[int64]*entry{}, ambiguous: map[string]bool{},
 		}
 		t.all = append(t.all, h)
 		w := &writer{run: r, history: h, keys: t.keys, session: r.client.newSession(int(i)), random: r.fork(), leader: -1}

@@ -16,20 +16,41 @@ import (
 // waitsForRoom is how a broker says that a job does not fit on a disk.
 const waitsForRoom = "waits for room"
 
-// checkHealth requires that every problem of the cluster follows from the draw, or from what has happened in the run.
-func (r *drawnRun) checkHealth() error {
+// problems returns what health reports for the cluster.
+func (r *drawnRun) problems() (problem.List, error) {
 	scope, err := json.Marshal(problem.Scope{All: true})
 	if err != nil {
-		return err
+		return nil, err
 	}
 	node := r.admin.anyNode()
 	req := &peers.QuestionRequest{Name: string(protocol.ClusterProblems), Body: scope}
 	resp, err := ask[*peers.QuestionResponse](r.ctx, r.admin, node, auditTimeout, req)
 	if err != nil {
-		return err
+		return nil, err
 	}
 	var problems problem.List
-	if err := errors.Join(refusal(node, resp.ErrorCode), json.Unmarshal(resp.Body, &problems)); err != nil {
+	err = errors.Join(refusal(node, resp.ErrorCode), json.Unmarshal(resp.Body, &problems))
+	return problems, err
+}
+
+// checkLossReported requires that health tells of the records that a topic has lost.
+func (r *drawnRun) checkLossReported(topic string) error {
+	problems, err := r.problems()
+	if err != nil {
+		return err
+	}
+	for _, p := range problems {
+		if p.Kind == problem.RecordsLost && p.Subject == problem.Topic(topic) {
+			return nil
+		}
+	}
+	return fmt.Errorf("%s has lost records, and health does not report %s for it", topic, problem.RecordsLost.Name)
+}
+
+// checkHealth requires that every problem of the cluster follows from the draw, or from what has happened in the run.
+func (r *drawnRun) checkHealth() error {
+	problems, err := r.problems()
+	if err != nil {
 		return err
 	}
 	for _, p := range problems {

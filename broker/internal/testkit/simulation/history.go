@@ -18,8 +18,12 @@ import (
 // value that could tell them.
 const nameHeader = "name"
 
-// ErrUndeleted is the violation of a record that is served after its deletion was acknowledged.
-var ErrUndeleted = errors.New("a deleted record is back")
+var (
+	// ErrUndeleted is the violation of a record that is served after its deletion was acknowledged.
+	ErrUndeleted = errors.New("a deleted record is back")
+	// ErrReusedOffset is the violation of an acknowledged offset that is given to another record. No loss excuses it.
+	ErrReusedOffset = errors.New("an offset has a second record")
+)
 
 // history is all records that were sent to a partition of a drawn topic. Unlike the type partition, it cannot predict
 // the bytes of the log, because the draw may let the broker compress, stamp, repeat, delete or lose records.
@@ -34,6 +38,7 @@ type history struct {
 	mu        sync.Mutex
 	entries   []*entry
 	lastOfKey map[string]int
+	byOffset  map[int64]*entry // has the acknowledged records
 	// ambiguous has the keys whose last record in the log may not be the last that was sent.
 	ambiguous map[string]bool
 	// bytes is an upper limit of what has been appended, and repeatedBytes the part of it that retries may have added.
@@ -96,13 +101,26 @@ func (h *history) sending(entries []*entry, size int, again bool) {
 	}
 }
 
-func (h *history) acknowledge(entries []*entry, offset int64) {
+func (h *history) acknowledge(entries []*entry, offset int64) error {
 	h.mu.Lock()
 	defer h.mu.Unlock()
 	for i, e := range entries {
 		e.offset = offset + int64(i)
 		e.acked = time.Now()
+		if err := h.checkOffset(e, e.offset); err != nil {
+			return err
+		}
+		h.byOffset[e.offset] = e
 	}
+	return nil
+}
+
+// checkOffset requires that the offset of a record was not acknowledged for another one. h.mu must be held.
+func (h *history) checkOffset(e *entry, offset int64) error {
+	if first := h.byOffset[offset]; first != nil && first != e {
+		return fmt.Errorf("%w: %s has acknowledged %s, and gives that offset to record %d", ErrReusedOffset, h.name, first, e.number)
+	}
+	return nil
 }
 
 // identify returns the entry of a record that a broker has served or stored. h.mu must be held.

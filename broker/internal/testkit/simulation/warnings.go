@@ -35,6 +35,9 @@ const (
 // symptoms has parts of the lines that each cause explains, separated by semicolons. A warning that is new to the
 // simulation fails a seed. If the seed's faults do explain it, add it here.
 func symptoms() map[cause]string {
+	// A broker removes a manifest that it cannot write. Its next start then has no proof of the log starts.
+	const withoutManifest = `the manifest is not used; a log start that has no checksum; the checkpointed log start is above;
+		to confirm the log start;`
 	return map[cause]string{
 		byDraw: `dangerous setting; check this setting; listener without authentication; nobody can log in;
 			acks=all waits for one replica only; had finished them; more groups had not finished;
@@ -59,26 +62,28 @@ func symptoms() map[cause]string {
 			that the controller does not know; clients cannot be told; lacks CPU;
 			the cluster's quorum; the quorum's leader; cannot be noted in the log directories;
 			quorum's log; NOT_LEADER; context deadline exceeded; connection refused; i/o timeout; no connection;
-			NOT_ENOUGH_REPLICAS; tiered storage cannot work`,
+			NOT_ENOUGH_REPLICAS; tiered storage cannot work; the reports of lost records cannot be read;
+			until their logs have skipped; configuration cannot be read; notification of changed in-sync replicas cannot;
+			notification of a lost log directory cannot; notification of a changed configuration cannot`,
 		byCrash: `cutting a torn tail; rebuilding the indexes; rebuilding the transaction index; is written anew;
 			snapshot is not usable; leader epoch checkpoint is not; index without its log file; renamed segment is ignored;
 			do not continue the log; key index is damaged or missing; interrupted compaction; in two log directories;
 			copy of a partition is; not as a clean stop leaves it; a part of the last backup;
 			all segments lie below the log start; recent batches cannot be read; are in no log directory`,
 		byStall: `a disk does not respond; slow disk; slower than those of its peers`,
-		byDiskError: `input/output error; after a storage failure; partition is offline; log directory is offline; sync failed;
-			segment is damaged; replica is damaged; the manifest is not used;
+		byDiskError: withoutManifest + `input/output error; after a storage failure; partition is offline; log directory is offline; sync failed;
+			segment is damaged; replica is damaged;
 			which is offline; topic id cannot be; topic id is damaged`,
-		byFullDisk: `no space left; disk is full; disk's reserve; the disk is above; until it has room; waits for room;
-			disk takes no chunks; partition is not moved; could not be moved to another log directory;
-			the manifest is not used; after a storage failure; partition is offline; which is offline;
+		byFullDisk: withoutManifest + `no space left; disk is full; disk's reserve; the disk is above; until it has room;
+			waits for room; disk takes no chunks; partition is not moved; could not be moved to another log directory;
+			after a storage failure; partition is offline; which is offline;
 			topic id cannot be; topic id is damaged; are in no log directory`,
 		byDamage: `damaged; lack committed records; replaces the member; another data directory; is set aside`,
 		byLink:   `check the MTU`,
 		byStore:  `remote store; the store; bucket; backup; remote segment`,
 		byDNS:    `DNS does not resolve`,
 		byClock:  `clocks differ; timestamp in the future`,
-		byLoss: `unclean; will skip the next records;
+		byLoss: `unclean; may have lost its marker; will skip the next records;
 			committed records; records before it are missing; is set aside; skips offsets;
 			log lacks records; the missing records; bucket; the store has; backup; copy of truncated records`,
 	}

@@ -102,7 +102,7 @@ func (w *writer) deliver(stop context.Context, p *pending) {
 	for ; stop.Err() == nil; w.run.sleep(retryBackoff * 3) {
 		offset, err := w.send(stop, p)
 		if err == nil {
-			w.history.acknowledge(p.entries, offset)
+			w.run.check(w.history.acknowledge(p.entries, offset))
 			w.history.attempted(nil)
 			if w.producer != nil {
 				w.producer.Sequence += int32(len(p.entries))
