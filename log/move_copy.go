@@ -127,10 +127,10 @@ func (m *Move) catchUp(ctx context.Context) error {
 		if err := m.log.writable(); err != nil {
 			return err
 		}
-		list := m.log.list.Load()
+		list := m.settledList()
 		m.followed = list
 		did, err := m.pass(ctx, *list)
-		if err != nil && (ctx.Err() != nil || m.syncErr != nil || diskroom.Lacks(err) || !m.log.changedSince(list)) {
+		if err != nil && (ctx.Err() != nil || m.syncErr != nil || diskroom.Lacks(err) || m.settledList() == list) {
 			return fmt.Errorf("copying log %s to %s: %w", m.log.Dir(), m.dir, err)
 		}
 		if err == nil && did <= maxFinishBytes {
@@ -144,6 +144,14 @@ func (m *Move) catchUp(ctx context.Context) error {
 		before = did
 	}
 	return m.log.writable()
+}
+
+// settledList returns the segments at a moment when no job is replacing their files. Compaction lists a new segment
+// while its file names still belong to the old one, whose indexes must not be copied with it.
+func (m *Move) settledList() *segments {
+	m.log.files.Lock()
+	defer m.log.files.Unlock()
+	return m.log.list.Load()
 }
 
 // pass brings the copy up to date with list, and returns the number of bytes that it copied.

@@ -3,6 +3,7 @@ package log
 import (
 	"errors"
 	"path/filepath"
+	"sync"
 	"syscall"
 	"testing"
 	"time"
@@ -92,4 +93,49 @@ func TestMoveRemembersAFailedSyncOfTheCopy(t *testing.T) {
 			p.run(1, 100, 0)
 		})
 	}
+}
+
+// Compaction lists a new segment before its files have their names. Until then they are those of the old one, or missing.
+func TestMoveWaitsForTheFilesOfACompactedSegment(t *testing.T) {
+	m := newCleanModel(t, 1)
+	for range 60 {
+		m.append()
+	}
+	m.endAll()
+	must(t, m.l.Flush())
+	m.point = m.l.RecoveryPoint()
+	must(t, m.mem.MkdirAll(futureDir))
+
+	var cleaning sync.WaitGroup
+	var startClean, holdSwap sync.Once
+	swapping, copied := make(chan struct{}), make(chan struct{})
+	m.o.FS.(*faultfs.FS).Observe(func(op faultfs.Op) {
+		switch {
+		case op.Kind == faultfs.Write && filepath.Dir(op.Name) == futureDir:
+			startClean.Do(func() {
+				cleaning.Go(func() {
+					if _, err := m.l.cleanUpTo(t.Context(), m.options(), m.largest); err != nil {
+						t.Error(err)
+					}
+				})
+				<-swapping
+			})
+		case op.Kind == faultfs.Rename && filepath.Ext(op.Name) == swapExt:
+			holdSwap.Do(func() {
+				close(swapping)
+				select {
+				case <-copied:
+				case <-time.After(200 * time.Millisecond): // a copy that waits for the swap cannot end it
+				}
+			})
+		}
+	})
+	mv := m.l.NewMove(futureDir)
+	err := mv.Copy(t.Context())
+	close(copied)
+	cleaning.Wait()
+	must(t, err)
+	must(t, mv.Finish(t.Context(), nil, promotion(m.mem)))
+	m.check(m.l)
+	must(t, m.l.Close())
 }
