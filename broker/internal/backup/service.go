@@ -194,18 +194,26 @@ func (s *Service) run(ctx context.Context) {
 			err := s.attempt(ctx, flush.Final)
 			flush.result <- cmp.Or(err, s.recorder.checkRepaired())
 		case <-time.After(min(time.Until(s.due), pollInterval)):
-			if !time.Now().Before(s.due) || s.scope == setting.ScopeTiered && s.mustNotWait() {
+			// A broker that has lost the role drops its state at once, because another one continues the backup.
+			isDue := !time.Now().Before(s.due) || !s.isController()
+			if isDue || (s.scope == setting.ScopeTiered && s.mustNotWait()) {
 				_ = s.attempt(ctx, false) // the job has the error
 			}
 		}
 	}
 }
 
+func (s *Service) isController() bool {
+	live := s.config.Asking.Self().Cluster()
+	return live.Controller == live.Self
+}
+
 // attempt makes a backup if this broker is the controller, and sets when the next is due.
 func (s *Service) attempt(ctx context.Context, final bool) error {
-	if live := s.config.Asking.Self().Cluster(); live.Controller != live.Self {
+	if !s.isController() {
 		s.scope, s.due = "", time.Now().Add(min(s.interval(), pollInterval))
 		s.dropRecorder()
+		s.retry.Reset()
 		s.job.Forget()
 		s.pruning.Forget()
 		return kerr.NotController

@@ -6,10 +6,12 @@ import (
 	"sync"
 	"sync/atomic"
 	"testing"
+	"time"
 
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"gregor/broker/internal/backup"
+	"gregor/broker/internal/core/cluster"
 	"gregor/broker/internal/testkit/brokertest"
 	"gregor/internal/testkit/waittest"
 )
@@ -97,5 +99,22 @@ func TestNodeWithoutAMajorityFailsToStopIfTheBackupLacksItsRecords(t *testing.T)
 			return err == nil && storedLog(stored, "t").To >= end
 		})
 		q.StopAll()
+	})
+}
+
+func TestReturningControllerContinuesTheBackupOfTheOther(t *testing.T) {
+	brokertest.Run(t, func(t testing.TB) {
+		s := newContinuousSite(t)
+		q := s.startRarelyBackedUp()
+		first := q.Controller()
+		storeAsController := func(b *brokertest.Broker) {
+			for _, node := range q.Brokers {
+				node.Cluster().Update(func(live *cluster.Snapshot) { live.Controller = b.NodeID() })
+			}
+			time.Sleep(2 * time.Second) // a term that is longer than the backup's poll
+			s.must(brokertest.Part[*backup.Service](b).StoreMoment(t.Context()))
+		}
+		storeAsController(q.Brokers[(first.NodeID()+1)%3])
+		storeAsController(first)
 	})
 }
