@@ -27,8 +27,9 @@ type Checker struct {
 	forgotten tick // requests up to here belong to a history that has ended
 	topics    map[string]*topic
 	names     map[topicID]string
-	compacted map[string]bool  // by the name in CreateTopics
-	separated map[int32]moment // since when
+	compacted map[string]bool     // by the name in CreateTopics
+	separated map[int32]moment    // since when
+	stalled   map[int32]time.Time // since when
 	// hasTransactions says that a client has sent a transactional batch, and forgotTransactions that Forget has dropped
 	// to which partitions. Such a transaction may still be open.
 	hasTransactions, forgotTransactions bool
@@ -55,12 +56,14 @@ type exchange struct {
 	// horizon is the moment up to which the node must know what clients were told. It is when the request was sent,
 	// unless the node was separated before.
 	horizon moment
+	// metadataHorizon is the same for what Metadata shows, which a stalled node may lack too.
+	metadataHorizon time.Time
 }
 
 // New returns a checker that knows nothing yet. It logs the first breaches of each rule when they happen.
 func New(logf func(format string, args ...any)) *Checker {
 	c := &Checker{
-		logf: logf, compacted: map[string]bool{}, separated: map[int32]moment{},
+		logf: logf, compacted: map[string]bool{}, separated: map[int32]moment{}, stalled: map[int32]time.Time{},
 		breaches: map[Rule]int{}, examples: map[Rule][]string{},
 	}
 	c.Forget()
@@ -89,11 +92,22 @@ func (c *Checker) Separate(nodes ...int32) {
 	}
 }
 
+// Stall declares that the disk of a node may hang. As in Kafka, a broker creates its replicas before it takes the
+// controller's next request, so until Rejoin its Metadata need not show the changes from now on.
+func (c *Checker) Stall(node int32) {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	if _, already := c.stalled[node]; !already {
+		c.stalled[node] = time.Now()
+	}
+}
+
 // Rejoin declares that all nodes have caught up with their cluster.
 func (c *Checker) Rejoin() {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	clear(c.separated)
+	clear(c.stalled)
 }
 
 // Responses returns how many responses were checked.
@@ -140,6 +154,10 @@ func (c *Checker) request(from *conn, req kmsg.Request) *exchange {
 	x.horizon = moment{x.sent, x.sentAt}
 	if since, ok := c.separated[from.node]; ok {
 		x.horizon = since
+	}
+	x.metadataHorizon = x.horizon.time
+	if since, ok := c.stalled[from.node]; ok && since.Before(x.metadataHorizon) {
+		x.metadataHorizon = since
 	}
 	switch req := req.(type) {
 	case *kmsg.SASLHandshakeRequest:

@@ -338,6 +338,12 @@ func TestMetadata(t *testing.T) {
 			s.send(&kmsg.SASLHandshakeRequest{Version: 1})
 			s.metadata(nothing)
 		}},
+		{"a stalled node lacks a new partition", legal, func(s *script) {
+			s.Stall(1)
+			s.metadata(s.layout(0, 0, 2))
+			pass(spreadTime)
+			s.on(1).metadata(s.layout(0, 0, 1))
+		}},
 		{"a partition is left out", PartitionShown, func(s *script) {
 			s.metadata(s.layout(0, 0, 2))
 			pass(spreadTime)

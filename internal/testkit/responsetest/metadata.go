@@ -125,7 +125,7 @@ func (c *Checker) checkMetadata(x *exchange, resp *kmsg.MetadataResponse) {
 
 // hadSpread reports whether the node had time to learn what was shown at some time.
 func (x *exchange) hadSpread(shownAt time.Time) bool {
-	return !shownAt.IsZero() && x.horizon.time.Sub(shownAt) >= spreadTime
+	return !shownAt.IsZero() && x.metadataHorizon.Sub(shownAt) >= spreadTime
 }
 
 func (c *Checker) checkOmitted(x *exchange, name string) {

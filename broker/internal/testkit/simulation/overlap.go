@@ -125,6 +125,9 @@ func (r *drawnRun) beginFault(s step) {
 	if f.causes&byDamage != 0 {
 		r.damaged.Store(victim.name(), true)
 	}
+	if f.causes&byStall != 0 {
+		r.responses.Stall(victim.id)
+	}
 	r.destroyed = r.destroyed || f.destroys
 	r.outageBesideDestruction = r.destroyed && r.disturbed
 	r.disturb(f.losesWrites)
