@@ -8,6 +8,7 @@ import (
 	"path/filepath"
 	"strings"
 	"testing"
+	"time"
 
 	"gregor/broker"
 	"gregor/broker/config"
@@ -82,6 +83,8 @@ func TestCopyOfANodeWithoutHiddenFilesIsRefused(t *testing.T) {
 			brokertest.Must(t, os.RemoveAll(path))
 		}
 		brokertest.WantStartError(t, dir, belongsToCluster)
+		brokertest.Must(t, os.WriteFile(filepath.Join(dir, ".lock"), nil, 0o644)) // as gregor repair leaves it
+		brokertest.WantStartError(t, dir, belongsToCluster)
 	})
 }
 
@@ -94,8 +97,13 @@ func TestDirectoryThatKafkaHasTakenBackIsAdopted(t *testing.T) {
 				os.WriteFile(filepath.Join(sealOf(dir), "00000000000000000000.log"), nil, 0o644))
 		},
 		"Kafka that was killed": func(dir string) error {
+			manifest, err := os.Stat(filepath.Join(dir, "gregor-manifest"))
+			if err != nil {
+				return err
+			}
+			later := manifest.ModTime().Add(time.Minute)
 			return errors.Join(os.RemoveAll(sealOf(dir)), os.Remove(filepath.Join(dir, ".kafka_cleanshutdown")),
-				os.WriteFile(filepath.Join(dir, ".lock"), nil, 0o644))
+				os.Chtimes(filepath.Join(dir, "replication-offset-checkpoint"), later, later))
 		},
 	} {
 		brokertest.Subtest(t, name, func(t testing.TB) {

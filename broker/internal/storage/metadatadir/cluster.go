@@ -8,6 +8,7 @@ import (
 	"path/filepath"
 	"slices"
 	"strings"
+	"time"
 
 	"gregor/broker/controller"
 	"gregor/broker/internal/core/cluster"
@@ -110,7 +111,19 @@ func usedByKafka(fsys vfs.FS, dir string) bool {
 		return slices.ContainsFunc(sealed, func(e fs.DirEntry) bool { return strings.Contains(e.Name(), ".log") })
 	}
 	// The seal is also missing before format 8, and in a copy without the hidden files.
-	return survey.Clean || (exists(fsys, dir, "gregor-manifest") && exists(fsys, dir, ".lock"))
+	return survey.Clean || (exists(fsys, dir, ".lock") && checkpointsOutliveManifest(fsys, dir))
+}
+
+// checkpointsOutliveManifest reports whether a broker has gone on writing its high watermarks without the manifest.
+// gregor writes them only together. Kafka writes them every five seconds, and has done so for a minute if the seal is gone.
+func checkpointsOutliveManifest(fsys vfs.FS, dir string) bool {
+	const margin = 30 * time.Second
+	manifest, err := fsys.Stat(filepath.Join(dir, "gregor-manifest"))
+	if err != nil {
+		return false
+	}
+	checkpoint, err := fsys.Stat(filepath.Join(dir, "replication-offset-checkpoint"))
+	return err == nil && checkpoint.ModTime().Sub(manifest.ModTime()) > margin
 }
 
 // RanInCluster reports whether any of dirs has the mark of a node.
