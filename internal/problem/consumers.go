@@ -50,7 +50,7 @@ var (
 
 	// HangingTransaction means that no coordinator will end an open transaction.
 	// Symptom: reads.
-	// Fix: end it with the command that `gregor explain txn` prints.
+	// Fix: find out whether it was committed, and end it as `gregor explain txn` shows.
 	HangingTransaction = Kind{
 		Name: "hanging_transaction", Impact: ClientsFail,
 		Page: "guides/groups.md#which-transaction-holds-consumers-back",

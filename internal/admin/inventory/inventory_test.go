@@ -57,7 +57,9 @@ func TestEveryNodeIsDeclared(t *testing.T) {
 		t.Fatalf("the search has found only %v: %v", found, err)
 	}
 	partsOfPaths := []string{"/brokers", "/cluster", "/config", "/gregor", "/acl_changes_"}
-	delete(found, "/proc/net/route") // a file
+	// These are files.
+	delete(found, "/proc/net/route")
+	delete(found, "/proc/sys/kernel/random/boot_id")
 	// The chart keeps its settings in these.
 	delete(found, "/etc/gregor/config")
 	delete(found, "/dev/shm/server.properties")

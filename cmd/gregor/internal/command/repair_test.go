@@ -149,6 +149,7 @@ func TestRepairOnThreeNodesUnderLoad(t *testing.T) {
 	awaitText(t, gregor.Run, "-stray", "set_aside", "--topic=elect")
 	awaitText(t, gregor.Run, `value="fourth"`, "set_aside", "print", "--topic=elect")
 	gregor.Prints("Done for 1 item", "set_aside", "delete", "--topic=elect")
+	awaitText(t, gregor.Run, "Done for 1 item", "records_lost", "accept", "--topic=elect")
 
 	gregor.Prints("Done for 2 items", "missing_offsets", "accept")
 	c.wantValues("gap", "first", "third")
