@@ -56,6 +56,8 @@ type drawnRun struct {
 	damaged  sync.Map      // has the names of the nodes whose files have been damaged
 	filling  atomic.Bool   // the writers fill the disks
 	checking atomic.Bool   // the slow consumers must not pause
+	// hasSetAside says that a broker has set a log aside.
+	hasSetAside atomic.Bool
 
 	mu   sync.Mutex // held to change these, and by other goroutines to read them
 	live []*drawnTopic

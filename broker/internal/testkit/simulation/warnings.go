@@ -85,7 +85,8 @@ func symptoms() map[cause]string {
 		byClock:  `clocks differ; timestamp in the future`,
 		byLoss: `unclean; may have lost its marker; will skip the next records;
 			committed records; records before it are missing; is set aside; skips offsets;
-			log lacks records; the missing records; bucket; the store has; backup; copy of truncated records`,
+			has all the records that this one had; log lacks records; the missing records;
+			bucket; the store has; backup; copy of truncated records`,
 	}
 }
 
@@ -130,6 +131,9 @@ func (r *drawnRun) checkWarning(line string) {
 			go r.lowerMinISR(topic)
 		}
 	}
+	if mentions("is set aside") {
+		r.hasSetAside.Store(true)
+	}
 	present := r.presentCauses()
 	for c, texts := range symptoms() {
 		if c&present != 0 && mentions(strings.Split(texts, ";")...) {
@@ -140,6 +144,8 @@ func (r *drawnRun) checkWarning(line string) {
 	switch {
 	case hasDamage:
 		// Any of its files may be wrong in any way, and each has warnings of its own.
+	case mentions("its log was set aside") && r.hasSetAside.Load():
+		// Each later start repeats this. The first warning has needed a cause.
 	case mentions(deletePercent) && r.watermarks.mayDelete(time.Now()):
 	case mentions(waitsForRoom) && r.draw.isTight():
 	case mentions("a share group reads a compacted topic") && r.draw.has(compaction):
