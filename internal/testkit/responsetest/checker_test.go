@@ -198,6 +198,12 @@ func TestErrors(t *testing.T) {
 		{"a timeout", KnownError, func(s *script) { s.fetch(read{err: kerr.RequestTimedOut}) }},
 		{"a storage error", legal, func(s *script) { s.fetch(read{err: kerr.KafkaStorageError}) }},
 		{"the leader keeps refusing", LeaderServes, func(s *script) { refuseTwice(s, func() { s.elect(0, 0) }) }},
+		{"a leader with too few replicas keeps refusing", legal, func(s *script) {
+			refuseTwice(s, func() {
+				s.elect(0, 0)
+				s.produce(-1, entry{}, kerr.NotEnoughReplicas.Code)
+			})
+		}},
 		{"a former leader keeps refusing", legal, func(s *script) { refuseTwice(s, func() { s.elect(1, 1) }) }},
 		{"a duplicate", NoDuplicateError, func(s *script) { s.produce(-1, entry{}, kerr.DuplicateSequenceNumber.Code) }},
 		{"another kind of response", Decodable, func(s *script) {

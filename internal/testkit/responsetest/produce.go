@@ -2,6 +2,7 @@ package responsetest
 
 import (
 	"iter"
+	"time"
 
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
@@ -79,6 +80,10 @@ func (c *Checker) checkProduce(x *exchange, resp *kmsg.ProduceResponse) {
 			p := c.partition(x, t.Topic, t.TopicID, result.Partition)
 			if result.ErrorCode == kerr.DuplicateSequenceNumber.Code {
 				c.breach(NoDuplicateError, x.describe(p, "the error is %s", kerr.DuplicateSequenceNumber.Message))
+			}
+			if result.ErrorCode == kerr.NotEnoughReplicas.Code {
+				// Its high watermark cannot move, so a new leader cannot confirm its end to a fetch of one partition.
+				p.on(x.conn.node).refusingSince = time.Time{}
 			}
 			if result.ErrorCode == 0 && req.Acks == -1 && result.BaseOffset >= 0 {
 				c.acknowledge(p, sentRecords(req, t, result.Partition), result.BaseOffset)
