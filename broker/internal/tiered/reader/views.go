@@ -26,6 +26,10 @@ func (v views) Find(p *replica.Partition, offset int64) (replica.RemoteSegment, 
 	if !found {
 		v.Refresh(p)
 	}
+	if !found && offset < view.LogStart {
+		// A power cut has taken back the local log start. The leader's next task raises it again.
+		return replica.RemoteSegment{}, false, segments.ErrLoading
+	}
 	return replica.RemoteSegment{
 		ID: s.ID, Start: s.Start, End: s.End + 1, Size: int64(s.Size), MaxTimestamp: s.MaxTimestamp, NoAborts: s.TxnIndexEmpty,
 	}, found, nil
