@@ -118,7 +118,8 @@ func (h *history) acknowledge(entries []*entry, offset int64) error {
 // checkOffset requires that the offset of a record was not acknowledged for another one. h.mu must be held.
 func (h *history) checkOffset(e *entry, offset int64) error {
 	if first := h.byOffset[offset]; first != nil && first != e {
-		return fmt.Errorf("%w: %s has acknowledged %s, and gives that offset to record %d", ErrReusedOffset, h.name, first, e.number)
+		return fmt.Errorf("%w: %s has acknowledged %s, and gives that offset to record %d",
+			ErrReusedOffset, h.name, first, e.number)
 	}
 	return nil
 }

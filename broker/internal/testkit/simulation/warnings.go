@@ -71,8 +71,8 @@ func symptoms() map[cause]string {
 			copy of a partition is; not as a clean stop leaves it; a part of the last backup;
 			all segments lie below the log start; recent batches cannot be read; are in no log directory`,
 		byStall: `a disk does not respond; slow disk; slower than those of its peers`,
-		byDiskError: withoutManifest + `input/output error; after a storage failure; partition is offline; log directory is offline; sync failed;
-			segment is damaged; replica is damaged;
+		byDiskError: withoutManifest + `input/output error; after a storage failure; partition is offline;
+			log directory is offline; sync failed; segment is damaged; replica is damaged;
 			which is offline; topic id cannot be; topic id is damaged`,
 		byFullDisk: withoutManifest + `no space left; disk is full; disk's reserve; the disk is above; until it has room;
 			waits for room; disk takes no chunks; partition is not moved; could not be moved to another log directory;
