@@ -68,7 +68,10 @@ func (s *Session) claim(state *plan.State) ([]segments.Record, error) {
 	}
 	first := !s.sameLog.Swap(true)
 	err := s.moveStart(state, state.InheritedStart(s.epoch))
-	if s.diverged = state.Diverged(); first && len(s.diverged) > 0 && !state.Purge {
+	s.diverged = state.Diverged()
+	// A deposed leader lacks the records of its successor, and its claim is about to be refused.
+	isDeposed := s.epoch < state.Remote.LeaderEpoch
+	if first && len(s.diverged) > 0 && !state.Purge && !isDeposed {
 		s.shared.Logger.Warn("the store has records that this log lost with its directory or in an unclean election; "+
 			"consumers do not see them, and they stay until retention passes them", "topic", state.Remote.Partition.Topic,
 			"partition", state.Remote.Partition.Index, "segments", len(s.diverged), "first_offset", s.diverged[0].Start)
