@@ -151,8 +151,6 @@ func (r *drawnRun) checkWarning(line string) {
 	case mentions("a share group reads a compacted topic") && r.draw.has(compaction):
 	case mentions("partition is not moved") && mentions("no such partition"):
 		// The operator has asked to move a replica between disks that has left its node, or leaves it meanwhile.
-	case mentions("its log is in none of log.dirs") && present&byOutage != 0:
-		// A broker also says this of a replica that was moved to it while it was down.
 	default:
 		r.failf("%w: %s", ErrUnexplainedWarning, strings.TrimSpace(line))
 	}
