@@ -81,6 +81,7 @@ func (b *instance) startSteps() []step {
 		b.rememberProtection,
 		b.continueShortLogs,
 		b.joinCluster,
+		b.awaitShortLogs,
 		b.startMirrorControl,
 		b.startBackup,
 		b.answerBackupQuestions,

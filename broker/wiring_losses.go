@@ -9,8 +9,8 @@ import (
 	"gregor/broker/internal/replication/lostend"
 )
 
-// shortLogsWait is how long the start of a single broker waits until all its partitions lead. Clients would retry, but
-// would have to wait longer.
+// shortLogsWait is how long a start waits for the leaderships that are delayed. Most take milliseconds, and a client that
+// is turned away by a broker that has just become ready would wait longer.
 const shortLogsWait = time.Second
 
 // findShortLogs keeps the logs that may have lost their ends from leading, before anything can write to them.
@@ -27,8 +27,13 @@ func (b *instance) findShortLogs(context.Context, *services) error {
 }
 
 // continueShortLogs lets those logs lead, and from then on the replicas that are elected uncleanly.
-func (b *instance) continueShortLogs(ctx context.Context, s *services) error {
+func (b *instance) continueShortLogs(_ context.Context, s *services) error {
 	b.onStop(b.life.lostEnds.Start(s.inspection.backlog.Reached))
+	return nil
+}
+
+// awaitShortLogs follows joinCluster, in which a node may be elected, as after the recovery of its quorum.
+func (b *instance) awaitShortLogs(ctx context.Context, _ *services) error {
 	select {
 	case <-b.life.lostEnds.Idle():
 	case <-time.After(shortLogsWait):
