@@ -9,8 +9,8 @@ import (
 	"gregor/broker/internal/replication/lostend"
 )
 
-// shortLogsWait is how long a start waits for the leaderships that are delayed. Most take milliseconds, and a client that
-// is turned away by a broker that has just become ready would wait longer.
+// shortLogsWait is how long a start waits for the leaderships that are delayed. Most take milliseconds, and a client
+// that is turned away by a broker that has just become ready would wait longer.
 const shortLogsWait = time.Second
 
 // findShortLogs keeps the logs that may have lost their ends from leading, before anything can write to them.

@@ -11,8 +11,8 @@ var (
 	ErrOffsetOutOfRange = errors.New("offset is outside the log")
 	// ErrClosed is any use after Close.
 	ErrClosed = errors.New("log is closed")
-	// ErrOffline is a write to a log whose disk has failed, or a read of what a failed sync may have lost. errors.Unwrap
-	// returns the first failure.
+	// ErrOffline is a write to a log whose disk has failed, or a read of what a failed sync may have lost.
+	// errors.Unwrap returns the first failure.
 	ErrOffline = errors.New("log is offline after a storage failure")
 	// ErrNoSpace is an append that did not fit on the disk. The log accepts appends again once there is space.
 	ErrNoSpace = errors.New("no space left for the log")

@@ -95,7 +95,8 @@ func TestMoveRemembersAFailedSyncOfTheCopy(t *testing.T) {
 	}
 }
 
-// Compaction lists a new segment before its files have their names. Until then they are those of the old one, or missing.
+// Compaction lists a new segment before its files have their names. Until then they are those of the old one, or
+// missing.
 func TestMoveWaitsForTheFilesOfACompactedSegment(t *testing.T) {
 	m := newCleanModel(t, 1)
 	for range 60 {

@@ -15,7 +15,8 @@ var (
 	// Fix: restart the broker.
 	OldMetadata = Kind{Name: "old_metadata", Impact: AtRisk, Page: "reference/damage.md#old-metadata", Strict: true}
 
-	// RecordsSetAside means that logs are newer than the metadata or were written outside the cluster, and were set aside.
+	// RecordsSetAside means that logs are newer than the metadata or were written outside the cluster, and were set
+	// aside.
 	// Symptom: records.
 	// Fix: print or delete them with `gregor repair`.
 	RecordsSetAside = Kind{

@@ -57,8 +57,8 @@ const ExpiredBelowTag = 0x6774
 // response has them under the same tag; see tierlog.Skips.Encode.
 const SkipsTag = 0x6773
 
-// EndedTag has the byte 1 in a coordinator's WriteTxnMarkers. A partition of the response then describes, under the same
-// tag, the records that its marker has ended; see txncoord's openRecords.
+// EndedTag has the byte 1 in a coordinator's WriteTxnMarkers. A partition of the response then describes, under the
+// same tag, the records that its marker has ended; see txncoord's openRecords.
 const EndedTag = 0x6773
 
 // The tags of DescribeAcls. They need the same right as listing the ACLs, and the response has JSON under the same tag.

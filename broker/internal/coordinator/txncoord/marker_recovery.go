@@ -314,7 +314,8 @@ func (r *MarkerRecovery) holdsWrite(p *replica.Partition, sender txn.Producer) b
 	return false
 }
 
-// holdsMarker reports whether a marker must be retried, because it may be that of a later transaction than the open one.
+// holdsMarker reports whether a marker must be retried, because it may be that of a later transaction than the open
+// one.
 func (r *MarkerRecovery) holdsMarker(p *replica.Partition, m producer.Marker) bool {
 	open, ok := p.Log.Producer(m.ProducerID)
 	if !ok || open.TxnFirstOffset < 0 {

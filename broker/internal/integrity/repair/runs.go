@@ -111,7 +111,8 @@ func (r *runs) examine(ctx context.Context) error {
 			if e == election.Current {
 				r.evidence[p.ID()] = s.judgeLog(p)
 			}
-			// A crash leaves neither sign of a clean stop. With one of them, another broker has used the directory since.
+			// A crash leaves neither sign of a clean stop. With one of them, another broker has used the directory
+			// since.
 			if r.evidence[p.ID()] == election.Unproven && (s.Ended || r.config.Dirs.WasClean()) {
 				r.config.Ledger.Distrust(p.ID())
 			}

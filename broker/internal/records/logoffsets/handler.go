@@ -25,8 +25,8 @@ type Handler struct {
 	Settings func() *config.Server
 	// BeforeDelete is called before DeleteRecords moves the log start of a partition. It is required.
 	BeforeDelete func(*replica.Partition)
-	// KeepStart reports whether a new log start would outlast an unclean election, and has it stored if not. It must not
-	// block, and is required.
+	// KeepStart reports whether a new log start would outlast an unclean election, and has it stored if not. It must
+	// not block, and is required.
 	KeepStart func(p *replica.Partition, start int64) bool
 	// MayBeReplaced reports whether this broker may have lost partitions without knowing it. It is required.
 	MayBeReplaced func() bool

@@ -24,7 +24,8 @@ const (
 	// groupPatience is how long a log that is probably whole waits for coordinators that could show the contrary.
 	groupPatience = 5 * time.Second
 	askAgainAfter = 50 * time.Millisecond
-	// maxLostOffsets tells a position among lost records from one that a client has made up, such as the largest number.
+	// maxLostOffsets tells a position among lost records from one that a client has made up, such as the largest
+	// number.
 	maxLostOffsets = 1 << 40
 )
 

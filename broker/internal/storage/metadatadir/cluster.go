@@ -115,7 +115,8 @@ func usedByKafka(fsys vfs.FS, dir string) bool {
 }
 
 // checkpointsOutliveManifest reports whether a broker has gone on writing its high watermarks without the manifest.
-// gregor writes them only together. Kafka writes them every five seconds, and has done so for a minute if the seal is gone.
+// gregor writes them only together. Kafka writes them every five seconds, and has done so for a minute if the seal is
+// gone.
 func checkpointsOutliveManifest(fsys vfs.FS, dir string) bool {
 	const margin = 30 * time.Second
 	manifest, err := fsys.Stat(filepath.Join(dir, "gregor-manifest"))
