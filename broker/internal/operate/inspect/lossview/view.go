@@ -161,7 +161,8 @@ func (v *View) problemOf(reports []lostend.Report, groups []string) problem.Prob
 	switch {
 	case len(groups) == 0:
 	case v.config.HasACLs:
-		p.Detail = "it concerns " + prose.Count(len(groups), "group") + ", which gregor explain topic names"
+		p.Detail = "it concerns " + prose.Count(len(groups), "group") + "; for the names, run " +
+			advice.Command("explain topic", advice.Operand(r.Topic))
 	default:
 		p.Detail = "it concerns " + nameGroups(groups)
 	}
