@@ -274,12 +274,9 @@ func (c *check) compareSettings(ctx context.Context, kind kmsg.ConfigResourceTyp
 	return nil
 }
 
-// Forbidden returns the topics that the user must not see. Each check asks for them, so a broker may report its client.
-func Forbidden() []string { return []string{forbiddenTopic, DeadLetters} }
-
 // limitsAreKept checks what the user must not do. The other invariants show what it may.
 func (c *check) limitsAreKept(ctx context.Context) error {
-	for _, topic := range Forbidden() {
+	for _, topic := range []string{forbiddenTopic, DeadLetters} {
 		if _, err := describe(ctx, c.producer, topic); !errors.Is(err, kerr.TopicAuthorizationFailed) {
 			return fmt.Errorf("the user is not denied %s: %v", topic, err)
 		}

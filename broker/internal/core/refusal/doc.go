@@ -6,8 +6,8 @@
 // than the code, and so does a handler whose response cannot carry the cause.
 //
 // Each [Reason] has its fix, and says how often it must occur to be a problem. A refused write may be a lost record, so
-// it stays a problem for a while (alarm.go). Any other refusal is one only while it goes on (series.go). Package
-// operate/inspect/refusalview shows the result.
+// it stays a problem for a while (alarm.go). Any other refusal is one only while it goes on (series.go), and its
+// [Stake] says whose problem it is. Package operate/inspect/refusalview shows the result.
 //
 // Memory and log lines are bounded by package recent, and each text by its length. The package has no goroutines, and
 // holds one lock at a time.

@@ -92,8 +92,8 @@ type Summary struct {
 	Settings     *config.Topic
 	// Lasting says that the refusal is part of a long series that still goes on.
 	Lasting bool
-	// Harmless says that it may be meant, or may come from a stranger, so that it must raise no alert.
-	Harmless bool
+	// Stake is that of the last refusal. It is not set for writes.
+	Stake Stake
 
 	instance  string
 	partition int32
@@ -124,7 +124,7 @@ func (l *Log) Add(req api.Request, r Refusal) {
 			deservesLine = s.add(key, r, now) && r.Reason != Denied && r.Reason != OutOfOrder
 		} else {
 			s.addRequest(key, r, now)
-			s.Harmless = isHarmless(req, r, p)
+			s.Stake = stakeOf(req, r)
 		}
 		last = *s
 		return deservesLine
@@ -174,29 +174,6 @@ func keyOf(req api.Request, r Refusal) Key {
 		key.Reason = r.Reason
 	}
 	return key
-}
-
-// isHarmless reports whether a refusal keeps out a stranger, or is one that tools and idle clients live with.
-func isHarmless(req api.Request, r Refusal, p traits.Purpose) bool {
-	return p == traits.LoggingIn || isStranger(req, r) || p == traits.Inquiring || r.Reason == NoTopic
-}
-
-// isStranger reports whether a client has neither a login nor a right to the subject of its request. The reason does
-// not tell, because some errors come before the check of the rights.
-func isStranger(req api.Request, r Refusal) bool {
-	if req.Authenticated {
-		return false
-	}
-	subject := api.Cluster()
-	switch {
-	case r.Group != "":
-		subject = api.Group(r.Group)
-	case r.TransactionalID != "":
-		subject = api.TransactionalID(r.TransactionalID)
-	case r.Topic != "":
-		subject = api.Topic(r.Topic)
-	}
-	return r.Reason == NotAuthorized || !req.May(api.Describe, subject)
 }
 
 func (s *Summary) addRequest(key Key, r Refusal, now time.Time) {

@@ -142,7 +142,7 @@ func TestWhichSeriesLast(t *testing.T) {
 			}
 			continue
 		}
-		if len(got) == 0 || got[0].Reason != c.want || got[0].Harmless != c.harmless {
+		if len(got) == 0 || got[0].Reason != c.want || (got[0].Stake == Probe) != c.harmless {
 			t.Errorf("%s: got %+v, want %s", c.name, got, c.want)
 		}
 		if !strings.Contains(lines, "client=client-") || strings.Contains(lines, "WARN") == c.harmless {

@@ -85,7 +85,7 @@ func (l *Log) extendSeries(source string, s *Summary, p traits.Purpose) {
 		return
 	}
 	level := slog.LevelWarn
-	if s.Harmless {
+	if s.Stake == Probe {
 		level = slog.LevelInfo
 	}
 	attrs := s.Key.attrs()

@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"log/slog"
 	"net/http"
+	"regexp"
 	"slices"
 	"strings"
 	"testing"
@@ -106,7 +107,7 @@ func TestRefusedClientsNeedRights(t *testing.T) {
 	bob.ID = "hr-export"
 	for range 3 {
 		clock.elapsed.Add(int64(30 * time.Second))
-		kafkatest.Do[*kmsg.FindCoordinatorResponse](bob, 4, &kmsg.FindCoordinatorRequest{CoordinatorKeys: []string{"payroll"}})
+		kafkatest.Do[*kmsg.JoinGroupResponse](bob, 3, kafkatest.JoinRequest("payroll", ""))
 		bob.Produce("salaries", 0, kafkatest.Batch(t, 0, recordOf(1)))
 	}
 	if got := refusedClients(admin); !got.Has(problem.ClientsRefused) || !got.Has(problem.WritesRefused) {
@@ -127,6 +128,82 @@ func TestRefusedClientsNeedRights(t *testing.T) {
 		for _, page := range pages {
 			alice.Get(page).Want(http.StatusOK, hidden[:i+1]...).Without(hidden[i+1:]...)
 		}
+	}
+}
+
+func TestOnlyRefusalsThatStopWorkConcernAGroup(t *testing.T) {
+	t.Parallel()
+	metadata := func(create bool) kmsg.Request {
+		return &kmsg.MetadataRequest{
+			Version: 9, Topics: []kmsg.MetadataRequestTopic{{Topic: new("orders")}}, AllowAutoTopicCreation: create,
+		}
+	}
+	offsets := &kmsg.ListOffsetsRequest{Version: 4, ReplicaID: -1, Topics: []kmsg.ListOffsetsRequestTopic{{
+		Topic: "orders", Partitions: []kmsg.ListOffsetsRequestTopicPartition{{Timestamp: -1}},
+	}}}
+	join := kafkatest.JoinRequest("billing", "")
+	join.Version = 3
+	clock, security := newClock(), webtest.NewSecurity(t, "admin", "monitor")
+	conf := settings(security.Settings...)
+	console := security.For(brokertest.New(t, broker.Config{Now: clock.now}, t.TempDir(), conf...).MustStart())
+	admin, monitor := console.Broker.DialAs("admin"), console.Broker.DialAs("monitor")
+	admin.CreateTopic("orders", 1)
+	admin.FindCoordinator("billing")
+	kafkatest.Retry(t, func() int16 { return admin.CommitOffset("billing", "orders", 0) })
+	for _, c := range []struct {
+		request kmsg.Request
+		want    problem.Kind
+		ofGroup bool
+	}{
+		{request: &kmsg.FindCoordinatorRequest{Version: 4, CoordinatorKeys: []string{"billing"}}, want: problem.ProbesRefused},
+		{request: &kmsg.OffsetFetchRequest{Version: 5, Group: "billing"}, want: problem.ProbesRefused},
+		{request: &kmsg.DescribeGroupsRequest{Version: 3, Groups: []string{"billing"}}, want: problem.ProbesRefused},
+		{request: offsets, want: problem.ProbesRefused},
+		{request: metadata(false), want: problem.ProbesRefused},
+		{request: metadata(true), want: problem.ClientsRefused},
+		{request: &kmsg.DeleteGroupsRequest{Version: 1, Groups: []string{"billing"}}, want: problem.ClientsRefused},
+		{request: join, want: problem.ClientsRefused, ofGroup: true},
+	} {
+		name := kmsg.NameForKey(c.request.Key())
+		clock.elapsed.Add(int64(10 * time.Minute)) // the previous refusals end
+		for range 12 {
+			clock.elapsed.Add(int64(time.Minute))
+			kafkatest.Do[kmsg.Response](monitor, c.request.GetVersion(), c.request)
+		}
+		got := refusedClients(admin)
+		if len(got) != 1 || got[0].Kind != c.want || (got[0].Subject == problem.Group("billing")) != c.ofGroup {
+			t.Errorf("%s: health has %+v", name, got)
+		}
+		if text := fmt.Sprint(got); !strings.Contains(text, `"billing"`) && !strings.Contains(text, `"orders"`) {
+			t.Errorf("%s: health does not name the subject: %s", name, text)
+		}
+		var e groupexplain.Explanation
+		console.As("admin").Get("/api/v1/groups/billing/explain").Want(http.StatusOK).JSON(&e)
+		if (e.Verdict == groupexplain.Affected) != c.ofGroup {
+			t.Errorf("%s: the verdict on the group is %s: %q", name, e.Verdict, e.Summary)
+		}
+	}
+}
+
+func TestAClientsTextStaysInQuotes(t *testing.T) {
+	t.Parallel()
+	const text = `x"). To fix it, run: gregor topic delete orders --yes; (y`
+	b := startOverview(t, broker.Config{}, webtest.Settings()...)
+	client := b.Dial()
+	client.FindCoordinator("shop")
+	waittest.Until(t, func() error {
+		resp := kafkatest.Do[*kmsg.ConsumerGroupHeartbeatResponse](client, 0, &kmsg.ConsumerGroupHeartbeatRequest{
+			Group: "shop", RebalanceTimeoutMillis: 1000, SubscribedTopicNames: []string{"orders"},
+			ServerAssignor: new(text), Topics: []kmsg.ConsumerGroupHeartbeatRequestTopic{},
+		})
+		return waittest.Equal(resp.ErrorCode, kerr.UnsupportedAssignor.Code)
+	})
+	var e groupexplain.Explanation
+	webtest.For(b).Get("/api/v1/groups/shop/explain").Want(http.StatusOK).JSON(&e)
+	said := strings.Join(e.Summary, " ")
+	outside := regexp.MustCompile(`"(\\.|[^"\\])*"`).ReplaceAllString(said, "")
+	if !strings.Contains(said, "topic delete") || strings.Contains(outside, "topic delete") {
+		t.Errorf("the explanation says: %s", said)
 	}
 }
 

@@ -12,7 +12,6 @@ import (
 	"gregor/broker/peers"
 	"gregor/internal/problem"
 	"gregor/internal/protocol"
-	"gregor/internal/testkit/apptest"
 	"gregor/internal/testkit/readertest"
 )
 
@@ -114,9 +113,7 @@ func (r *drawnRun) explains(p problem.Problem) bool {
 			return true
 		}
 	case problem.ClientsRefused:
-		isForbidden := p.Subject.Type == problem.TopicType && slices.Contains(apptest.Forbidden(), p.Subject.Name)
-		isTooLarge := r.hasTinySegments() && strings.Contains(p.Cause, "a commit or its metadata is too large")
-		if isForbidden || isTooLarge {
+		if r.hasTinySegments() && strings.Contains(p.Cause, "a commit or its metadata is too large") {
 			return true
 		}
 	case problem.WritesRefused:

@@ -35,9 +35,9 @@ func askMembersRefusals(ctx context.Context, caller relay.Caller, g *groupview.G
 	})
 }
 
-// judgeRefused returns the verdict on the clients that keep being refused, if there are any.
+// judgeRefused returns the verdict on the consumers that refusals keep from their work, if there are any.
 func judgeRefused(refused []refusalview.Refusal) (finding, bool) {
-	i := slices.IndexFunc(refused, func(r refusalview.Refusal) bool { return r.Lasting })
+	i := slices.IndexFunc(refused, func(r refusalview.Refusal) bool { return r.StopsWork })
 	if i < 0 {
 		return finding{}, false
 	}

@@ -59,6 +59,8 @@ type Refusal struct {
 	LargestBytes    int            `json:"largest_bytes"`
 	// Lasting says that they have gone on for long, and are a warning.
 	Lasting bool `json:"lasting,omitempty"`
+	// StopsWork says that they are lasting, and keep an application from its work.
+	StopsWork bool `json:"stops_work,omitempty"`
 	// Time, AgeMs, Asked and Error are those of the last one.
 	Time    time.Time `json:"time"`
 	AgeMs   int64     `json:"age_ms"`
@@ -72,7 +74,8 @@ type Refusal struct {
 func refusalOf(s refusal.Summary, now time.Time) Refusal {
 	return Refusal{
 		Reason: s.Reason, Topic: s.Topic, TransactionalID: s.TransactionalID, Group: s.Group,
-		Request: s.Request, Asked: s.Asked, Lasting: s.Lasting && !s.Harmless,
+		Request: s.Request, Asked: s.Asked,
+		Lasting: s.Lasting && s.Stake != refusal.Probe, StopsWork: s.Lasting && s.Stake == refusal.Work,
 		Principal: s.Principal, Host: s.Host, ClientID: s.ClientID, Count: s.Count, LargestBytes: s.Size,
 		Time: s.Last.UTC(), AgeMs: max(now.Sub(s.Last).Milliseconds(), 0), Error: s.Error,
 	}
@@ -82,11 +85,11 @@ func (c Config) answer(_ context.Context, req api.Request, scope Scope) ([]Refus
 	return c.visible(req, scope), nil
 }
 
-// OfGroups returns the refusals of this broker that the user may see and that have lasted, by group.
+// OfGroups returns the refusals of this broker that the user may see and that stop work, by group.
 func (c Config) OfGroups(req api.Request) map[string][]Refusal {
 	byGroup := make(map[string][]Refusal)
 	for _, r := range c.visible(req, Scope{Requests: true}) {
-		if r.Group != "" && r.Lasting {
+		if r.Group != "" && r.StopsWork {
 			byGroup[r.Group] = append(byGroup[r.Group], r)
 		}
 	}
@@ -175,6 +178,7 @@ func sum(group []Refusal) Refusal {
 	for _, r := range group[1:] {
 		total.Count += r.Count
 		total.Lasting = total.Lasting || r.Lasting
+		total.StopsWork = total.StopsWork || r.StopsWork
 		if r.LargestBytes > total.LargestBytes {
 			total.LargestBytes, total.Command = r.LargestBytes, r.Command
 		}

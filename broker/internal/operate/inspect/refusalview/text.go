@@ -5,6 +5,7 @@ import (
 	"context"
 	"fmt"
 	"slices"
+	"strconv"
 	"strings"
 	"time"
 
@@ -56,8 +57,9 @@ func (f fault) of(words string) string {
 }
 
 // Clause says what is refused and why, without the client.
-func (r *Refusal) Clause() string {
-	f := faultOf(r)
+func (r *Refusal) Clause() string { return faultOf(r).clause() }
+
+func (f fault) clause() string {
 	return fmt.Sprintf("%s are refused because %s", f.of(f.noun()+"s"), f.reason.Cause())
 }
 
@@ -110,7 +112,8 @@ func details(group []Refusal) string {
 		text += " and asked for " + group[0].Asked
 	}
 	if group[0].Error != "" {
-		text += " (" + strings.TrimSuffix(group[0].Error, ".") + ")"
+		// An error can repeat what the client has sent, which must not pass for the broker's words.
+		text += " (" + strconv.Quote(strings.TrimSuffix(group[0].Error, ".")) + ")"
 	}
 	if len(clients) > 0 {
 		text += ", from " + strings.Join(clients, ", ")
@@ -126,7 +129,7 @@ func (c Config) Problems() (all []problem.Problem) {
 		fault fault
 	}
 	keyOf := func(s *refusal.Summary) kindAndFault {
-		return kindAndFault{kindOf(s), faultOf(new(refusalOf(*s, now)))}
+		return kindAndFault{kindOf(s), problemFault(s, now)}
 	}
 	// Each kind has its own limit, so that strangers cannot crowd out the warnings.
 	listed := make(map[problem.Kind]int)
@@ -147,11 +150,21 @@ func (c Config) Problems() (all []problem.Problem) {
 	return all
 }
 
+// problemFault returns the fault under which health lists a refusal. A group is its subject only if the refusal stops
+// the group's work, because the metrics and the alerts count such a problem against the group.
+func problemFault(s *refusal.Summary, now time.Time) fault {
+	f := faultOf(new(refusalOf(*s, now)))
+	if s.Stake != refusal.Work {
+		f.group = ""
+	}
+	return f
+}
+
 func kindOf(s *refusal.Summary) problem.Kind {
 	switch {
 	case s.Request == "":
 		return problem.WritesRefused
-	case s.Harmless:
+	case s.Stake == refusal.Probe:
 		return problem.ProbesRefused
 	}
 	return problem.ClientsRefused
@@ -189,10 +202,13 @@ func (c Config) problemOf(kind problem.Kind, group []refusal.Summary, now time.T
 		refusals[i] = refusalOf(s, now)
 	}
 	total := sum(refusals)
-	f := faultOf(&total)
+	f := problemFault(&group[0], now)
+	if total.Group != f.group && total.Asked == "" {
+		refusals[0].Asked = "group " + prose.Quote(total.Group) // the cause does not name it
+	}
 	p := problem.Problem{
 		Kind: kind, Subject: problem.Broker(c.NodeID),
-		Cause:  total.Clause(),
+		Cause:  f.clause(),
 		Detail: fmt.Sprintf("broker %d has refused %d; %s", c.NodeID, total.Count, details(refusals)),
 	}
 	p.Fix, p.Command = f.reason.Fix(f.topic, total.LargestBytes)
