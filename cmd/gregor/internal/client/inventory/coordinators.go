@@ -2,11 +2,9 @@ package inventory
 
 import (
 	"context"
-	"errors"
 	"fmt"
 
 	"github.com/twmb/franz-go/pkg/kadm"
-	"github.com/twmb/franz-go/pkg/kerr"
 )
 
 // The internal topics whose partition leaders are the coordinators.
@@ -18,9 +16,10 @@ const (
 // CheckCoordinators fails if a partition of GroupLog or TransactionLog has no leader. Brokers then leave its groups or
 // transactions out of their lists without any error. A log that does not exist or may not be described passes.
 func CheckCoordinators(ctx context.Context, client *kadm.Client, log string) error {
-	// Asking for authorized operations bypasses the client's metadata cache.
-	topics, err := client.ListTopicsWithInternal(kadm.WithAuthorizedOps(ctx), log)
-	if err != nil && !errors.Is(err, kerr.TopicAuthorizationFailed) {
+	// A request that named the log would be refused for most users, and the broker would report that. Asking for
+	// authorized operations bypasses the client's metadata cache.
+	topics, err := client.ListTopicsWithInternal(kadm.WithAuthorizedOps(ctx))
+	if err != nil {
 		return err
 	}
 	return checkLeaders(topics[log])

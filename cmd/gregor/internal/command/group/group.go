@@ -73,12 +73,12 @@ type member struct {
 // find returns the named groups, or all, without members and offsets.
 func find(ctx context.Context, s *admin.Session, names []string) ([]*group, error) {
 	listed, err := s.Admin.ListGroups(ctx)
-	offline := inventory.CheckCoordinators(ctx, s.Admin, inventory.GroupLog)
+	checkCoordinators := func() error { return inventory.CheckCoordinators(ctx, s.Admin, inventory.GroupLog) }
 	if len(names) == 0 {
 		if err != nil {
 			return nil, err
 		}
-		if offline != nil {
+		if offline := checkCoordinators(); offline != nil {
 			s.Warnf("some groups may be missing: %v", offline)
 		}
 		names = listed.Groups()
@@ -88,7 +88,7 @@ func find(ctx context.Context, s *admin.Session, names []string) ([]*group, erro
 		l, ok := listed[name]
 		if !ok { // only now does it matter whether every coordinator responded
 			hint := cmp.Or(usage.Suggest(name, listed.Groups()), " (gregor group list shows the groups)")
-			return nil, cmp.Or(err, offline, fmt.Errorf("group %q %w%s", name, errNoGroup, hint))
+			return nil, cmp.Or(err, checkCoordinators(), fmt.Errorf("group %q %w%s", name, errNoGroup, hint))
 		}
 		groups = append(groups, &group{
 			summary: summary{
