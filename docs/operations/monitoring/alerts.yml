@@ -11,8 +11,9 @@ groups:
           summary: "Clients fail: {{ $labels.kind }}."
           description: Run gregor health, which names the cause and the fix.
 
+      # The next two subtract the problems of single groups, which GregorGroupLagging reports.
       - alert: GregorAtRisk
-        expr: max by (job, kind) (gregor_problem{impact="at_risk"}) > 0 unless on (job, kind) gregor_group_problem
+        expr: sum by (job, kind) (gregor_problem{impact="at_risk"} or -gregor_group_problem{impact="at_risk"}) > 0
         for: 10m
         labels: {severity: warning}
         annotations:
@@ -20,7 +21,7 @@ groups:
           description: Run gregor health, which names the cause and the fix.
 
       - alert: GregorWorkStalled
-        expr: max by (job, kind) (gregor_problem{impact="work_stalled"}) > 0 unless on (job, kind) gregor_group_problem
+        expr: sum by (job, kind) (gregor_problem{impact="work_stalled"} or -gregor_group_problem{impact="work_stalled"}) > 0
         for: 10m
         labels: {severity: warning}
         annotations:

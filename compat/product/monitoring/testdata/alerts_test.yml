@@ -50,6 +50,19 @@ tests:
         exp_samples:
           - {labels: '{alertname="GregorGroupLagging",group="a"}', value: 1}
           - {labels: '{alertname="GregorGroupLagging",group="b"}', value: 1}
+  - name: the problem of a group does not hide another of its kind
+    interval: 1m
+    input_series:
+      - {series: 'up{job="gregor"}', values: 1x20}
+      - {series: 'gregor_problem{instance="a",kind="clients_refused",impact="at_risk"}', values: 1+0x20}
+      - {series: 'gregor_group_problem{instance="a",group="shop",kind="clients_refused",impact="at_risk"}', values: 1+0x20}
+      - {series: 'gregor_problem{instance="b",kind="clients_refused",impact="at_risk"}', values: 1+0x20}
+    promql_expr_test:
+      - expr: count by (alertname, group) (ALERTS{alertstate="firing"})
+        eval_time: 15m
+        exp_samples:
+          - {labels: '{alertname="GregorGroupLagging",group="shop"}', value: 1}
+          - {labels: '{alertname="GregorAtRisk"}', value: 1}
   - name: the only pod loses its address for good
     interval: 1m
     input_series:
