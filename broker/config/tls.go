@@ -71,8 +71,9 @@ func tlsKeys() []key {
 func tlsHandshakeKeys() []key {
 	return []key{
 		{name: "ssl.enabled.protocols", typ: List, def: "TLSv1.2,TLSv1.3", dynamic: true,
-			access: setting.By(setting.MoreItems).On(setting.TLSListeners),
-			doc:    "TLS versions that a listener accepts. TLSv1 and TLSv1.1 can be added for old clients."},
+			access: setting.Access{Order: setting.MoreItems, Where: setting.TLSListeners,
+				Ranks: []string{"tlsv1.3", "tlsv1.2", "tlsv1.1", "tlsv1"}},
+			doc: "TLS versions that a listener accepts. TLSv1 and TLSv1.1 can be added for old clients."},
 		{name: "ssl.protocol", typ: String, def: "TLSv1.3", dynamic: true,
 			access: setting.Harmless(),
 			doc:    "Highest TLS version of connections to other brokers."},

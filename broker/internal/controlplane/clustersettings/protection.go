@@ -52,6 +52,13 @@ func inferProtection(own protection.State, v values, node meta.BrokerNode) prote
 	return s
 }
 
+// ProtectionToldBy returns the protection that a node has stored in its last run. It is empty if there is none.
+func ProtectionToldBy(ctx context.Context, tree meta.Tree, nodeID int32) (protection.State, error) {
+	brokers, _, err := readStatic(ctx, tree)
+	told, _ := protection.Decode([]byte(brokers[nodeID][protectionKey])) // a damaged one tells nothing
+	return told, err
+}
+
 // ProtectionBeforeUpgrade returns the authorizer that every broker had under release 0.6, which stored its settings
 // but remembered no protection. It is empty once all brokers are upgraded.
 func ProtectionBeforeUpgrade(ctx context.Context, tree meta.Tree) (protection.State, error) {

@@ -27,7 +27,8 @@ type AccessKey struct {
 // protection remembers the values of secured data by these declarations, and has no list of keys.
 type Access struct {
 	Order Order
-	// Ranks are the values of a Ranked key, from the one that admits least to the one that admits most.
+	// Ranks are the values of a Ranked key in lower case, from the one that admits least to the one that admits most.
+	// A MoreItems key has them if its items are stronger and weaker forms of one protection.
 	Ranks []string
 	// Separator divides the items of a MoreItems key, if it is not a comma.
 	Separator string
@@ -154,6 +155,24 @@ func (a Access) AdmitsMore(now, before string) bool {
 		return now != "" && now != before
 	}
 	return false
+}
+
+// Weakens is AdmitsMore, except that a list of ranked items is as strong as its weakest one. It decides what is refused.
+// What a cluster stores follows from AdmitsMore, because nodes of different releases must come to the same result.
+func (a Access) Weakens(now, before string) bool {
+	if a.Order == MoreItems && a.Ranks != nil {
+		return a.weakestRank(now) > a.weakestRank(before)
+	}
+	return a.AdmitsMore(now, before)
+}
+
+// weakestRank leaves out the items that are not listed, which have no effect.
+func (a Access) weakestRank(list string) int {
+	weakest := -1
+	for _, item := range a.items(list) {
+		weakest = max(weakest, slices.Index(a.Ranks, strings.ToLower(item)))
+	}
+	return weakest
 }
 
 func reachesFurther(now, before string) bool {

@@ -228,6 +228,9 @@ func (s *Store) checkProtection(ctx context.Context) error {
 		if earlier.State, err = clustersettings.ProtectionBeforeUpgrade(ctx, s.Tree); err != nil {
 			return err
 		}
+		if earlier.Told, err = clustersettings.ProtectionToldBy(ctx, s.Tree, s.NodeID); err != nil {
+			return err
+		}
 	}
 	return s.config.Protection.Admit(ctx, s.Tree, s.config.Settings.Current(), s.NodeID, earlier)
 }

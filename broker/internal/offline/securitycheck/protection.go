@@ -7,6 +7,7 @@ import (
 	"log/slog"
 
 	"gregor/broker/config"
+	"gregor/broker/internal/controlplane/clustersettings"
 	"gregor/broker/internal/security/protection"
 	"gregor/broker/internal/server/dynconfig"
 	"gregor/broker/internal/storage/metadatadir"
@@ -31,6 +32,13 @@ func (c *checker) checkProtection(ctx context.Context, tree meta.Tree) error {
 		return nil
 	}
 	remembered = remembered.For(nodeID)
+	if conf.InCluster() {
+		told, err := clustersettings.ProtectionToldBy(ctx, tree, nodeID)
+		if err != nil {
+			return err
+		}
+		remembered = remembered.AfterRunWith(told)
+	}
 	c.fail(remembered.Check(conf))
 	for _, gap := range remembered.Gaps(conf) {
 		if gap.Meant && gap.Opens() {

@@ -40,10 +40,13 @@ func NewGuard(fsys vfs.FS, logger *slog.Logger) *Guard {
 	return g
 }
 
-// Earlier is what release 0.6 has left to tell how the data was secured.
+// Earlier is what earlier runs have left beside the remembered state.
 type Earlier struct {
+	// State and the marker in Dirs are how release 0.6 tells that the data was secured.
 	State State
-	Dirs  []string // may have its marker
+	Dirs  []string
+	// Told is what this node has told its cluster in its last run.
+	Told State
 }
 
 // Admit decides whether a broker may start. The tree must be current.
@@ -52,7 +55,7 @@ func (g *Guard) Admit(ctx context.Context, tree meta.Tree, conf *config.Server, 
 	if err != nil {
 		return err
 	}
-	remembered = remembered.With(earlier.State).For(self)
+	remembered = remembered.With(earlier.State).For(self).AfterRunWith(earlier.Told)
 	g.remembered.Store(&remembered)
 	var markers []string
 	for _, dir := range earlier.Dirs {
@@ -109,7 +112,12 @@ func (g *Guard) Update(
 	ctx context.Context, tree meta.Tree, conf *config.Server, self int32, brokers map[int32]Broker,
 ) error {
 	g.differences.Set(differences(brokers))
-	remembered, err := Change(ctx, tree, func(s State) State { return s.next(setting.AccessKeys.Of(conf), brokers) })
+	encode := State.encodeAlone
+	if conf.InCluster() {
+		encode = State.Encode
+	}
+	next := func(s State) State { return s.next(setting.AccessKeys.Of(conf), brokers) }
+	remembered, err := store(ctx, tree, next, encode)
 	if err != nil {
 		return fmt.Errorf("storing which protections the data has: %w", err)
 	}

@@ -24,16 +24,24 @@ func lineOf(conf *config.Server, s config.Setting) origin.Line {
 
 // lineDigests returns the value of State.Lines. A line that is in effect counts with the value that config providers
 // have given it, so that another value in a provider's file is a new line. Nobody has resolved an overridden one.
+//
+// A secret is known only by its place, so this is the one moment at which two of them can be compared. A line with the
+// secret that is in effect is not overridden, and is left out. It can then take over from the other line.
 func lineDigests(conf *config.Server) (digests []string) {
-	seen := map[string]bool{}
+	inEffect := map[string]origin.Line{}
 	for _, line := range setting.Lines.Of(conf) {
 		if !bearsOnAccess(conf, line.Key) {
 			continue
 		}
-		if !seen[line.Key] {
-			line.Value = conf.Lookup("", "", line.Key).Value
+		resolved := conf.Lookup("", "", line.Key).Value
+		strongest, isOverridden := inEffect[line.Key]
+		switch {
+		case !isOverridden:
+			inEffect[line.Key] = line
+			line.Value = resolved
+		case config.IsSecret(line.Key) && (line.Value == strongest.Value || line.Value == resolved):
+			continue
 		}
-		seen[line.Key] = true
 		digests = append(digests, lineDigest(line))
 	}
 	slices.Sort(digests)

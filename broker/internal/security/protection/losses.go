@@ -35,7 +35,7 @@ func (s State) losses(conf *config.Server) (all []loss) {
 			before, known = setting.ReachOff, s.protocolLosses(conf, now, r.listener) == nil
 			r.source = s.sourceOfListener(conf, r.listener, r.source)
 		}
-		if !known || !r.key.AdmitsMore(r.value, before) {
+		if !known || !r.key.Weakens(r.value, before) {
 			continue
 		}
 		l := loss{reading: r, protection: r.key.Protection, before: before}

@@ -32,6 +32,9 @@ const (
 	signed    = bearer + keysURL + "https://a/keys\n"
 	plain     = sasl + "sasl.enabled.mechanisms=PLAIN\n"
 	users     = "listener.name.sasl_ssl.plain.sasl.jaas.config=Module required user_a=\"hunter2\";\n"
+	newUsers  = "listener.name.sasl_ssl.plain.sasl.jaas.config=Module required user_a=\"better\";\n"
+	versions  = "ssl.enabled.protocols="
+	suites    = "ssl.cipher.suites=TLS_AES_128_GCM_SHA256,"
 	crl       = "gregor.ssl.crl.location="
 	local     = "listeners=PLAINTEXT://localhost:1,SASL_SSL://:2\n"
 	rules     = "ssl.principal.mapping.rules=RULE:^(CN=[^,]*).*$/$1/\n"
@@ -153,11 +156,13 @@ func TestRefusalsAndTheirAdvice(t *testing.T) {
 		"overridden reference":   {provider + acls + "super.users=${env:USERS}\nvariable|" + admin, provider + acls + "super.users=${env:USERS}", "super.users=User:admin"},
 		"general trust store":    {mutual + "ssl.truststore.location=a\nlistener.name.ssl.ssl.truststore.location=b", mutual + "ssl.truststore.location=a", "the former ssl.truststore.location"},
 		"JAAS file":              {plain + users + "gregor.jaas.config.file=a", plain + "gregor.jaas.config.file=a", "the former sasl.jaas.config"},
-		"old passwords":          {plain + users + "variable|" + users, plain + users, "the former sasl.jaas.config"},
+		"old passwords":          {plain + users + "variable|" + newUsers, plain + users, "the former sasl.jaas.config"},
 		"lost revocations":       {mutual + crl + "a", mutual, setting.GiveUp.Name + "=gregor.ssl.crl.location"},
 		"used waiver":            {mutual + crl + "a\n" + setting.GiveUp.Name + "=gregor.ssl.crl.location", mutual + setting.GiveUp.Name + "=gregor.ssl.crl.location", "location,gregor"},
 		"lost limit":             {plain + "connections.max.reauth.ms=1000", plain, "connections.max.reauth.ms=1000 on"},
 		"old versions of TLS":    {sasl + "ssl.enabled.protocols=TLSv1.3", sasl + "ssl.enabled.protocols=", "ssl.enabled.protocols=TLSv1.3"},
+		"overridden TLS 1.0":     {sasl + versions + "TLSv1.2,TLSv1\nvariable|" + versions + "TLSv1.2", sasl + versions + "TLSv1.2,TLSv1", versions + "TLSv1.2"},
+		"lost strict suites":     {sasl + suites + "TLS_ECDHE_RSA_WITH_AES_256_GCM_SHA384", sasl, "the former ssl.cipher.suites"},
 		"derived address":        {local, "derived|listeners=PLAINTEXT://:1,SASL_SSL://:2", "PLAINTEXT://:1 to loopback"},
 		"address of a cluster":   {acls + "listeners=PLAINTEXT://localhost:1\ngregor.cluster=a:1", acls + "gregor.cluster=a:1", "to loopback"},
 		"controller's listener":  {kraft + "controller.listener.names=CONTROLLER", kraft, "logins on CONTROLLER://:2"},
@@ -243,6 +248,12 @@ func TestAcceptedChanges(t *testing.T) {
 		"mechanism removed":          {signed, "listeners=SASL_PLAINTEXT://localhost:1\nsasl.enabled.mechanisms=PLAIN", 0},
 		"another password":           {plain + users, plain + strings.ReplaceAll(users, "hunter2", "b"), 0},
 		"password to a variable":     {plain + users, plain + "variable|" + users, 0},
+		"variable to the file":       {plain + users + "variable|" + users, plain + users, 0},
+		"old TLS versions removed":   {sasl + versions + "TLSv1.2,TLSv1.1,TLSv1", sasl, 0},
+		"only TLS 1.2 removed":       {sasl + versions + "TLSv1.2", sasl, 0},
+		"weak suites removed":        {sasl + suites + "TLS_RSA_WITH_AES_128_CBC_SHA,SSL_RSA_WITH_3DES_EDE_CBC_SHA", sasl, 0},
+		"check of hosts returns":     {sasl + "ssl.endpoint.identification.algorithm=", sasl, 0},
+		"lax values removed":         {signed + "sasl.oauthbearer.clock.skew.seconds=300\nerrors.deadletterqueue.topic.name.prefix=", signed, 0},
 		"passwords to a file":        {plain + users, plain + "gregor.jaas.config.file=a", 0},
 		"another trust store":        {mutual + "ssl.truststore.location=a", mutual + "ssl.truststore.location=b", 0},
 		"redundant line removed":     {mutual + "ssl.truststore.location=a\nlistener.name.ssl.ssl.truststore.location=a", mutual + "ssl.truststore.location=a", 0},
@@ -316,7 +327,7 @@ func TestMarkerOfRelease06(t *testing.T) {
 }
 
 func TestOmittedDynamicSettings(t *testing.T) {
-	running, next := settings(t, plain+users+"dynamic|"+users), settings(t, plain+users)
+	running, next := settings(t, plain+users+"dynamic|"+newUsers), settings(t, plain+users)
 	if got := Omitted(running, next, true); !strings.Contains(got, "sasl.jaas.config") {
 		t.Errorf("a request without the secret loses %q", got)
 	}

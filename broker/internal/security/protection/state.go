@@ -115,6 +115,15 @@ func (s State) For(nodeID int32) State {
 	return s
 }
 
+// AfterRunWith returns what still holds for a node that has told a state in its last run. One that has told only a summary
+// has run a release which does not keep Values up to date, so they say nothing about its settings.
+func (s State) AfterRunWith(told State) State {
+	if len(told.Listeners) > 0 && told.Values == nil {
+		return s.summary()
+	}
+	return s
+}
+
 // With adds the protections of other. Listeners and values are not mixed, because other may be of another installation.
 func (s State) With(other State) State {
 	if !s.Secured() {

@@ -1,8 +1,16 @@
 package protection
 
 import (
+	"encoding/json"
+	"log/slog"
+	"maps"
+	"path/filepath"
 	"strings"
 	"testing"
+
+	"gregor/broker/config"
+	"gregor/broker/meta"
+	"gregor/log/vfs"
 )
 
 const (
@@ -42,8 +50,43 @@ func TestStateOfRelease07(t *testing.T) {
 	}
 }
 
+func TestValuesDoNotOutlastARunOfRelease07(t *testing.T) {
+	tree, err := meta.OpenLocal(filepath.Join(t.TempDir(), meta.FileName))
+	must(t, err)
+	defer tree.Close()
+	guard := NewGuard(vfs.OS(), slog.New(slog.DiscardHandler))
+	before, after := settings(t, mutual+crl+"a"), settings(t, mutual)
+	_, err = Change(t.Context(), tree, func(State) State { return Of(before) }) // as release 0.8 has stored it
+	must(t, err)
+	for range 2 {
+		must(t, guard.Update(t.Context(), tree, before, 0, map[int32]Broker{0: {State: Of(before), Running: true}}))
+	}
+	admit := func(conf *config.Server, told State) error {
+		return guard.Admit(t.Context(), tree, conf, 0, Earlier{Told: told})
+	}
+	must(t, admit(before, State{}))
+	if admit(after, State{}) == nil || admit(after, Of(before)) == nil {
+		t.Error("the lost line is not refused")
+	}
+
+	// A node of a cluster has told only its summary.
+	must(t, admit(after, summaryOf(after)))
+	if admit(settings(t, "listeners=SSL://:1"), summaryOf(after)) == nil {
+		t.Error("the summary is not enforced")
+	}
+
+	// A single broker of 0.7 replaces the node unless it has the listeners that it would store itself.
+	data, version, err := tree.Get(t.Context(), Path)
+	must(t, err)
+	var seen struct{ Listeners map[string]Listener }
+	must(t, json.Unmarshal(data, &seen))
+	if maps.Equal(seen.Listeners, summaryOf(after).Listeners) || version != 1 {
+		t.Errorf("version %d of the node is %s", version, data)
+	}
+}
+
 func TestStateTellsNothingOfSecrets(t *testing.T) {
-	const text = "listeners=SASL_SSL://:1\nsasl.enabled.mechanisms=PLAIN,OAUTHBEARER\n" + users + "variable|" + users +
+	const text = "listeners=SASL_SSL://:1\nsasl.enabled.mechanisms=PLAIN,OAUTHBEARER\n" + users + "variable|" + newUsers +
 		keysURL + "https://user:hunter2@a/keys?token=hunter2\n" +
 		"ssl.keystore.password=hunter2\ndelegation.token.secret.key=hunter2\n"
 	first, second := stored(t, text), stored(t, strings.ReplaceAll(text, "hunter2", "other"))
