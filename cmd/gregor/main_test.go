@@ -51,7 +51,7 @@ func TestCommands(t *testing.T) {
 		code int
 		want string
 	}{
-		{args: []string{"version"}, want: "gregor 0.8.0-dev"},
+		{args: []string{"version"}, want: "gregor 0.9.0-dev"},
 		{args: []string{"help"}, want: "gregor serve"},
 		{args: nil, want: "Manage a cluster"},
 		{args: []string{"--version"}, want: "gregor " + versionLine() + "\n"},

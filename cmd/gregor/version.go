@@ -6,7 +6,7 @@ import (
 )
 
 // version is that of the source tree; a build from a tagged module says its own.
-const version = "0.8.0-dev"
+const version = "0.9.0-dev"
 
 // stampedVersion is the version that git gives the checkout. The Makefile has the linker set it.
 var stampedVersion string

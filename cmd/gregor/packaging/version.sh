@@ -3,7 +3,7 @@
 #
 #   1.2.0                   at the tag v1.2.0
 #   1.2.0+3.g1a2b3c4        three commits later
-#   0.8.0-dev.412+g1a2b3c4  at commit number 412, before any tag
+#   0.9.0-dev.412+g1a2b3c4  at commit number 412, before any tag
 #
 # Uncommitted changes add ".dirty". Without git it prints the version in the source.
 set -eu

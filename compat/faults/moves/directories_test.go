@@ -72,12 +72,14 @@ func (s *site) startKafka() *peer.Kafka {
 // The application keeps running while one node after the other is replaced.
 func TestUpgradeFromTheLastRelease(t *testing.T) {
 	long.Only(t)
-	upgradeFrom(t, release.Build(t, "27079c98"), func(*apptest.Options) {})
+	upgradeFrom(t, release.Build(t, "bdbb5846"), func(*apptest.Options) {})
 }
 
 func TestUpgradeThatSkipsARelease(t *testing.T) {
 	long.Only(t)
-	commits := map[string]string{"0.3": "1bcb46a5", "0.4": "2426d46f", "0.5": "6ffadfe5", "0.6": "ff6d3a52"}
+	commits := map[string]string{
+		"0.3": "1bcb46a5", "0.4": "2426d46f", "0.5": "6ffadfe5", "0.6": "ff6d3a52", "0.7": "27079c98",
+	}
 	for version, commit := range commits {
 		t.Run(version, func(t *testing.T) {
 			upgradeFrom(t, release.Build(t, commit), func(o *apptest.Options) { o.OlderRelease = version == "0.3" })

@@ -24,11 +24,14 @@ const (
 	fifthRelease   = "6ffadfe5"
 	sixthRelease   = "ff6d3a52"
 	seventhRelease = "27079c98"
+	eighthRelease  = "bdbb5846"
 )
 
 // releasesFrom returns a release and all later ones.
 func releasesFrom(oldest string) []string {
-	all := []string{firstRelease, secondRelease, thirdRelease, fourthRelease, fifthRelease, sixthRelease, seventhRelease}
+	all := []string{
+		firstRelease, secondRelease, thirdRelease, fourthRelease, fifthRelease, sixthRelease, seventhRelease, eighthRelease,
+	}
 	return all[slices.Index(all, oldest):]
 }
 

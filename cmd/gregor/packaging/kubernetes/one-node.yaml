@@ -83,7 +83,7 @@ metadata:
     app.kubernetes.io/name: gregor
   annotations:
     gregor/chart: "gregor"
-    checksum/pod: "7423ae314c0fd9031317542837cabac75fead71e7e5b3a545996e24d3035d79a"
+    checksum/pod: "9bcd640e23fcadaab79c1a6d20dbb16ff8f9572f15c68ed03f9877b527bc99d0"
 spec:
   replicas: 1
   serviceName: gregor
@@ -173,7 +173,7 @@ spec:
           type: RuntimeDefault
       containers:
         - name: gregor
-          image: "gregor:0.8.0-dev"
+          image: "gregor:0.9.0-dev"
           imagePullPolicy: IfNotPresent
           securityContext:
             allowPrivilegeEscalation: false

@@ -117,7 +117,7 @@ metadata:
     app.kubernetes.io/name: gregor
   annotations:
     gregor/chart: "gregor"
-    checksum/pod: "ecb7d5e697adc2c588221f9d3b64fcff0d7b899bb1c12ba80a183e3e0631d671"
+    checksum/pod: "96d37ff73f9bdf978125e4257889fa9b0f0a4b3a2db8404794f8d4aa7cd15926"
 spec:
   replicas: 3
   serviceName: gregor
@@ -231,7 +231,7 @@ spec:
           whenUnsatisfiable: ScheduleAnyway
       containers:
         - name: gregor
-          image: "gregor:0.8.0-dev"
+          image: "gregor:0.9.0-dev"
           imagePullPolicy: IfNotPresent
           securityContext:
             allowPrivilegeEscalation: false
