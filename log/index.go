@@ -73,16 +73,21 @@ const spillEntries = 512
 func (x *segmentIndex) add(entry []byte) {
 	t := x.tail.Load()
 	n := int(t.n.Load())
+	if n*x.width == len(t.b) && n >= spillEntries && x.write(t.before, t.b) == nil {
+		x.tail.Store(&indexTail{before: t.before + n, b: make([]byte, spillEntries*x.width)})
+	}
+	x.addInMemory(entry)
+}
+
+// addInMemory appends an entry and leaves the file alone.
+func (x *segmentIndex) addInMemory(entry []byte) {
+	t := x.tail.Load()
+	n := int(t.n.Load())
 	if n*x.width == len(t.b) {
-		if n >= spillEntries && x.write(t.before, t.b) == nil {
-			t = &indexTail{before: t.before + n, b: make([]byte, spillEntries*x.width)}
-			n = 0
-		} else {
-			grown := make([]byte, max(8*x.width, 4*len(t.b)))
-			copy(grown, t.b)
-			t = &indexTail{before: t.before, b: grown}
-			t.n.Store(int32(n))
-		}
+		grown := make([]byte, max(8*x.width, 4*len(t.b)))
+		copy(grown, t.b)
+		t = &indexTail{before: t.before, b: grown}
+		t.n.Store(int32(n))
 		x.tail.Store(t)
 	}
 	copy(t.b[n*x.width:], entry[:x.width])

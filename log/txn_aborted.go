@@ -258,7 +258,7 @@ func (s *segment) setAborted(want []byte, upTo int64) error {
 	if exact && string(have) == string(want) {
 		return nil
 	}
-	if !exact || !s.compactionExplains(have, want) {
+	if !exact || !s.removalExplains(have, want) {
 		s.log.logger.Warn("rebuilding the transaction index of a segment", "file", s.path(txnExt),
 			"entries", len(want)/txnEntrySize, "found", len(have)/txnEntrySize)
 	}
@@ -276,27 +276,59 @@ func (s *segment) setAborted(want []byte, upTo int64) error {
 	return nil
 }
 
-// compactionExplains reports whether the index entries have may differ from those that a replay gives only because the
-// segment was compacted. As in Kafka, the pass that removes aborted records keeps their entry as it is, and the next
-// pass drops it, although a producer snapshot may still list the transaction as open.
-func (s *segment) compactionExplains(have, replayed []byte) bool {
+// removalExplains reports whether the index entries have may differ from those that a replay gives only because
+// batches have left the log since they were written.
+func (s *segment) removalExplains(have, replayed []byte) bool {
+	stored, storedErr := decodeAllAborted(have)
+	want, err := decodeAllAborted(replayed)
+	return storedErr == nil && err == nil && (s.trimExplains(stored, want) || s.compactionExplains(stored, want))
+}
+
+// trimExplains reports whether stored and replayed differ only in what they say of offsets below the log start. A replay
+// finds a transaction that began there later, or not at all. If the segment itself has lost batches, a transaction that
+// was open at its base can also seem to go on beyond its marker.
+func (s *segment) trimExplains(stored, replayed []AbortedTxn) bool {
+	start := s.log.StartOffset()
+	same := func(a, b int64) bool { return a == b || min(a, b) < start }
+	for len(stored) > 0 || len(replayed) > 0 {
+		switch {
+		case len(replayed) == 0 || (len(stored) > 0 && stored[0].LastOffset < replayed[0].LastOffset):
+			if stored[0].FirstOffset >= start {
+				return false
+			}
+			stored = stored[1:]
+		case len(stored) == 0 || replayed[0].LastOffset < stored[0].LastOffset:
+			if r := replayed[0]; r.LastOffset >= start && (r.FirstOffset >= s.base || s.base >= start) {
+				return false
+			}
+			replayed = replayed[1:]
+		default:
+			a, b := stored[0], replayed[0]
+			if a.ProducerID != b.ProducerID || !same(a.FirstOffset, b.FirstOffset) ||
+				!same(a.LastStableOffset, b.LastStableOffset) {
+				return false
+			}
+			stored, replayed = stored[1:], replayed[1:]
+		}
+	}
+	return true
+}
+
+// compactionExplains is the same for a compacted segment. As in Kafka, the pass that removes aborted records keeps their
+// entry as it is, and the next pass drops it, although a producer snapshot may still list the transaction as open.
+func (s *segment) compactionExplains(stored, replayed []AbortedTxn) bool {
 	if !s.log.cfg.Load().Compacted && s.log.cleanBelow.Load() <= s.base {
 		return false
 	}
 	byMarker := make(map[int64]AbortedTxn)
-	for b := range slices.Chunk(have, txnEntrySize) {
-		a, err := decodeAborted(b)
-		if err != nil {
-			return false
-		}
+	for _, a := range stored {
 		byMarker[a.LastOffset] = a
 	}
-	for b := range slices.Chunk(replayed, txnEntrySize) {
-		want, err := decodeAborted(b)
+	for _, want := range replayed {
 		a, found := byMarker[want.LastOffset]
 		covered := found && a.ProducerID == want.ProducerID && a.FirstOffset <= want.FirstOffset
 		fromSnapshot := !found && want.FirstOffset < s.base
-		if err != nil || (!covered && !fromSnapshot) {
+		if !covered && !fromSnapshot {
 			return false
 		}
 	}
@@ -386,11 +418,13 @@ func (r *recovery) hadTransactions() bool {
 	return r.producers.Transactional()
 }
 
-// noteAborted indexes an aborted transaction that the replay found.
+// noteAborted indexes an aborted transaction that the replay found. The file stays as it is until endAborted has
+// compared it.
 func (r *recovery) noteAborted(c *producer.Completed) {
 	i := r.list.find(c.LastOffset)
 	if s := r.list[i]; slices.Contains(r.replayed, s) {
-		s.addAborted(c)
+		var b [txnEntrySize]byte
+		s.aborted.addInMemory(appendAborted(b[:0], abortedTxn(c)))
 	}
 }
 
@@ -409,12 +443,15 @@ func (r *recovery) endAborted() error {
 		}
 		if !same && (err == nil || s.aborted.entries() > 0) {
 			have, err := vfs.ReadFile(r.fs, s.path(txnExt), math.MaxInt32)
-			if err != nil || !s.compactionExplains(have, b) {
+			if err != nil || !s.removalExplains(have[min(t.before*txnEntrySize, len(have)):], b) {
 				r.logger.Warn("transaction index of a segment is not what the log says and is written anew",
 					"file", s.path(txnExt), "entries", s.aborted.entries())
 			}
 			s.writeAborted()
 			r.changed = true
+		}
+		if n := s.aborted.entries(); n-t.before > spillEntries && (same || s.writer.abortedInFile == n) {
+			s.aborted.reset(n) // no more stay in memory than after appends
 		}
 		if !r.cleanStop && s.aborted.entries() > 0 {
 			r.needSync(&fileSync{r.Log, s.name(txnExt)})

@@ -7,6 +7,7 @@ import (
 	"maps"
 	"path/filepath"
 	"slices"
+	"strings"
 	"testing"
 
 	"gregor/internal/testkit/shorttest"
@@ -275,6 +276,101 @@ func TestTxnIndexOfCompactedSegmentCausesNoWarning(t *testing.T) {
 		must(t, l.Close())
 		if lines.has("transaction index") {
 			t.Errorf("replayed=%v: %s", replayed, lines.buf.String())
+		}
+	}
+}
+
+func endTransaction(t *testing.T, l *Log, id int64, commit bool) {
+	t.Helper()
+	_, err := l.AppendMarker(producer.Marker{ProducerID: id, Commit: commit}, 0)
+	must(t, err)
+}
+
+// wantIndexWarning opens a log, reads its aborted transactions, and returns them.
+func wantIndexWarning(t *testing.T, o Options, want bool) []AbortedTxn {
+	t.Helper()
+	lines := &logLines{}
+	o.Logger = lines.logger()
+	l := mustOpen(t, o)
+	aborted, err := l.AbortedIn(l.StartOffset(), l.EndOffset())
+	must(t, err)
+	l.Abandon()
+	if lines.has("transaction index of a segment") != want {
+		t.Errorf("want a warning: %t; the log has: %s", want, lines.buf.String())
+	}
+	return aborted
+}
+
+func TestReplayComparesAllOfALongTxnIndex(t *testing.T) {
+	const aborts = 2*spillEntries + 88
+	for _, harm := range []string{"", "another producer", "one entry less"} {
+		t.Run(harm, func(t *testing.T) {
+			o := options(newFS(t))
+			l := mustOpen(t, o)
+			for id := range int64(aborts) {
+				mustAppend(t, l, inTransaction(t, id, 0))
+				endTransaction(t, l, id, false)
+			}
+			must(t, l.Flush())
+			l.Abandon()
+			before := txnFiles(t, o)
+			if harm != "" {
+				harmFiles(t, o, txnExt, txnDamage()[harm])
+			}
+			if got := wantIndexWarning(t, o, harm != ""); len(got) != aborts {
+				t.Errorf("%d transactions are aborted, want %d", len(got), aborts)
+			}
+			if !maps.EqualFunc(txnFiles(t, o), before, bytes.Equal) {
+				t.Error("the index is not what it was")
+			}
+		})
+	}
+}
+
+// trimmedTxnLog has overlapping transactions in three segments, and is trimmed to start. Its last one is aborted.
+func trimmedTxnLog(t *testing.T, start int64, clean bool) Options {
+	o := options(newFS(t))
+	l := mustOpen(t, o)
+	sequences := map[int64]int32{}
+	for _, step := range strings.Fields("w1 w2 roll w1 w3 c1 a3 w1 w3 w4 a2 a1 w2 a3 roll a4 c2 w1 w1 a1") {
+		id := int64(step[1] - '0')
+		switch step[0] {
+		case 'w':
+			mustAppend(t, l, inTransaction(t, id, sequences[id]))
+			sequences[id]++
+		case 'r':
+			must(t, l.Eraser().Roll(l.SegmentAt(l.EndOffset()).Base()))
+		default:
+			endTransaction(t, l, id, step[0] == 'c')
+		}
+	}
+	must(t, l.Eraser().Roll(l.SegmentAt(l.EndOffset()).Base()))
+	must(t, l.Flush())
+	must(t, l.AdvanceStart(start))
+	_, err := l.Eraser().DropTrimmed(t.Context(), start, l.RecoveryPoint())
+	must(t, err)
+	if clean {
+		must(t, l.Close())
+	} else {
+		l.Abandon()
+	}
+	return reopened(o, l, clean)
+}
+
+func TestTrimLeavesASoundTxnIndex(t *testing.T) {
+	const lastTransaction = 15
+	for start := int64(1); start <= lastTransaction; start++ {
+		for _, clean := range []bool{true, false} {
+			t.Run(fmt.Sprint(start, clean), func(t *testing.T) {
+				wantIndexWarning(t, trimmedTxnLog(t, start, clean), false)
+
+				o := trimmedTxnLog(t, start, clean)
+				harmFiles(t, o, txnExt, txnDamage()["one entry less"])
+				aborted := wantIndexWarning(t, o, true)
+				if !slices.ContainsFunc(aborted, func(a AbortedTxn) bool { return a.FirstOffset == lastTransaction }) {
+					t.Errorf("the rebuilt index lacks the last transaction: %+v", aborted)
+				}
+			})
 		}
 	}
 }

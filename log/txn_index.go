@@ -8,6 +8,7 @@ import (
 	"io"
 	"io/fs"
 	"math"
+	"slices"
 
 	"gregor/log/producer"
 )
@@ -51,6 +52,17 @@ func decodeAborted(b []byte) (AbortedTxn, error) {
 		return AbortedTxn{}, fmt.Errorf("%w: %+v", errTxnEntry, a)
 	}
 	return a, nil
+}
+
+func decodeAllAborted(entries []byte) (all []AbortedTxn, err error) {
+	for b := range slices.Chunk(entries, txnEntrySize) {
+		a, err := decodeAborted(b)
+		if err != nil {
+			return nil, err
+		}
+		all = append(all, a)
+	}
+	return all, nil
 }
 
 func appendAborted(b []byte, a AbortedTxn) []byte {
