@@ -12,6 +12,7 @@ import (
 
 	"gregor/internal/logapi/diskroom"
 	"gregor/internal/logapi/diskturn"
+	"gregor/internal/logapi/tierlog"
 	"gregor/log/batch"
 	"gregor/log/compact"
 	"gregor/log/producer"
@@ -351,7 +352,7 @@ func (c *cleaner) makeFilter(first int64) error {
 	now := c.now().UnixMilli()
 	earliest := min(c.earliestMs(), now)
 	rules := compact.Rules{Now: now, UncertaintyMs: now - earliest, DeleteRetentionMs: c.options.DeleteRetentionMs,
-		RoundEnd: c.bound, Producers: c.lastBatches()}
+		RoundEnd: c.bound, Producers: c.lastBatches(), Skips: c.Tier().Skips()}
 	c.filter = compact.NewFilter(c.index, rules, aborted)
 	c.legacyHorizon = math.MinInt64
 	if i := c.list.find(first - 1); i >= 0 {
@@ -401,9 +402,11 @@ func (l *Log) lastBatches() map[int64]compact.LastBatch {
 }
 
 // groupBySize divides segments into groups that each fit into one segment, with its indexes, and on the disk.
+// Skipped offsets go on beginning a segment.
 func (c *cleaner) groupBySize(list segments) []segments {
 	cfg := c.cfg.Load()
 	largest := min(cfg.SegmentBytes, c.Room().Available(diskroom.Replacement))
+	skips := c.Tier().Skips()
 	var all []segments
 	for at := 0; at < len(list); {
 		n, size := 1, list[at].size.Load()
@@ -415,7 +418,9 @@ func (c *cleaner) groupBySize(list segments) []segments {
 			times += s.times.entries() * timeEntrySize
 			// The time index needs room for the entry that sealing adds.
 			full := size > largest || offsets > cfg.SegmentIndexBytes || times > cfg.SegmentIndexBytes-timeEntrySize
-			if full || !list[at].fits(c.nextBase(at+n)-1) {
+			next := c.nextBase(at + n)
+			begins := func(skip tierlog.Skip) bool { return s.base <= skip.From && skip.From < next }
+			if full || !list[at].fits(next-1) || slices.ContainsFunc(skips, begins) {
 				break
 			}
 		}

@@ -91,7 +91,7 @@ func (q *retentionPass) forecast(ctx context.Context) ([]SegmentForecast, error)
 	for gone < len(all) && all[gone].Verdict.Deletes() {
 		gone++
 	}
-	for i := q.spareSkipped(gone); i < gone; i++ {
+	for i := q.deletable(gone); i < gone; i++ {
 		all[i].Verdict, all[i].DueMs = tierlog.KeepSkipped, math.MaxInt64
 	}
 	return all, nil

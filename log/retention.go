@@ -20,7 +20,7 @@ import (
 //
 // A segment's age is that of its largest timestamp, so a timestamp in the future keeps it. Before a segment expires,
 // the batches that its time index does not cover are read; ctx cancels that. A segment without timestamps has the age
-// of its file. One that only skips a million or more offsets is deleted together with the next record.
+// of its file. The new start is subject to tierlog.Skips.StartFor.
 //
 // Retain waits for no sync, and blocks appends only during a roll.
 func (l *Log) Retain(ctx context.Context, r Retention) (due bool, err error) {
@@ -39,7 +39,8 @@ func (l *Log) Retain(ctx context.Context, r Retention) (due bool, err error) {
 			return below > 0, failure
 		}
 	}
-	if q.gone = q.spareSkipped(q.gone); q.gone == below {
+	q.gone = q.deletable(q.gone)
+	if q.gone == below {
 		return below > 0 || l.undeleted(), failure
 	}
 	start, err := q.start()
@@ -291,24 +292,22 @@ func (q *retentionPass) evaluateAge(s *segment, f SegmentForecast) (_ SegmentFor
 // inFuture reads the clock again, because a record that was appended during the pass is newer than q.now.
 func (q *retentionPass) inFuture(ms int64) bool { return ms > q.now && ms > q.log.now().UnixMilli() }
 
-// skipsOffsets reports whether e begins a range of skipped offsets; see tierlog.OnlySkips.
+// skipsOffsets reports whether e begins a range of skipped offsets.
 func skipsOffsets(e *batch.Entry) bool {
 	return e.Size == batch.HeaderSize && e.MaxTimestamp == noTime && e.LastOffset-e.BaseOffset+1 >= tierlog.MinSkipped
 }
 
-// spareSkipped returns how many segments are deleted if the first n exceed the limits. Segments that only skip offsets
-// are kept, unless a later one with records is deleted too.
-func (q *retentionPass) spareSkipped(n int) int {
-	list, gone := *q.list, q.below
-	for i := q.below; i < n; i++ {
-		s, next := list[i], q.end.offset
-		if i+1 < len(list) {
-			next = list[i+1].base
-		}
-		// A compacted segment can be just as small, but it has timestamps.
-		if !tierlog.OnlySkips(s.size.Load(), next-s.base, gone < i) || s.loadIndexes() != nil || s.maxTime.Load() != noTime {
-			gone = i + 1
-		}
+// deletable returns how many segments lie below the log start once the records of the first n are deleted.
+func (q *retentionPass) deletable(n int) int {
+	if n <= q.below {
+		return n
 	}
-	return gone
+	next := q.end.offset
+	if n < len(*q.list) {
+		next = (*q.list)[n].base
+	}
+	if start := q.log.Tier().StartFor(next); start < next {
+		return max(q.list.find(start), q.below)
+	}
+	return n
 }

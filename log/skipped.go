@@ -2,9 +2,11 @@ package log
 
 import (
 	"io"
+	"slices"
 
 	"gregor/internal/logapi/tierlog"
 	"gregor/log/batch"
+	"gregor/log/vfs"
 )
 
 // isFiller reports whether e is a tierlog.Filler. A batch that compaction has emptied keeps its timestamp.
@@ -41,6 +43,34 @@ func (t tier) Skips() tierlog.Skips {
 		continues = !head.final
 	}
 	return skips
+}
+
+func (t tier) StartFor(offset int64) int64 {
+	l := t.log
+	skips, start := t.Skips(), l.localStart()
+	if offset <= start {
+		return offset
+	}
+	skips = slices.DeleteFunc(skips, func(skip tierlog.Skip) bool { return skip.To <= start })
+	for i, skip := range skips {
+		if skip.To < offset && !l.hasRecords(skip.To, offset) { // compaction has removed them
+			skips[i].To = offset
+		}
+	}
+	return max(skips.StartFor(offset), start)
+}
+
+// hasRecords reports whether a batch with records overlaps [from, to). What cannot be read counts as records.
+func (l *Log) hasRecords(from, to int64) (found bool) {
+	list := *l.list.Load()
+	for i := max(list.find(from), 0); i < len(list) && list[i].base < to && !found; i++ {
+		err := list[i].scan(max(from, list[i].base), logPosition{offset: to}, func(scan *scanner, _ vfs.File) (bool, error) {
+			found = scan.entry.Magic < 2 || scan.entry.Size > batch.HeaderSize
+			return !found, nil
+		})
+		found = found || err != nil
+	}
+	return found
 }
 
 // fillers are the offsets that the fillers at the start of a segment span.

@@ -8,6 +8,7 @@ import (
 
 	"gregor/internal/logapi/tierlog"
 	"gregor/log/batch"
+	"gregor/log/compact"
 )
 
 func TestSkippedOffsetsExpireWithTheNextRecord(t *testing.T) {
@@ -64,5 +65,80 @@ func TestSkippedOffsetsExpireWithTheNextRecord(t *testing.T) {
 		if got := l.Tier().Skips(); got != nil {
 			t.Errorf("a log that was truncated has the skips %v", got)
 		}
+	}
+}
+
+// gapLog is a log with two records, a gap up to gapEnd, and two more records. The second of each pair has the same key.
+type gapLog struct {
+	*Log
+	t *testing.T
+}
+
+const gapFrom, gapEnd = 2, 2 + tierlog.MinSkipped
+
+func newGapLog(t *testing.T, o Options) gapLog {
+	l := gapLog{mustOpen(t, o), t}
+	l.follow(l.records(0))
+	l.follow(tierlog.Filler(gapFrom, gapEnd-1, 0))
+	l.follow(l.records(gapEnd))
+	return l
+}
+
+func (l gapLog) records(offset int64) []byte {
+	b := batchOf(l.t, 2, 10, 1000, batch.Options{})
+	batch.Stamp(b, offset, 0)
+	return b
+}
+
+func (l gapLog) follow(batches []byte) {
+	f := l.Follow(math.MaxInt32)
+	_, err := f.Append(batches)
+	must(l.t, err)
+	must(l.t, l.Flush())
+	must(l.t, f.SetHighWatermark(l.EndOffset()))
+}
+
+func (l gapLog) roll() {
+	must(l.t, l.Eraser().Roll(l.SegmentAt(l.EndOffset()).Base()))
+	must(l.t, l.Flush())
+}
+
+func TestStartPassesAGapOnlyWithARecord(t *testing.T) {
+	l := newGapLog(t, options(newFS(t)))
+	for offset, want := range map[int64]int64{
+		1: 1, gapFrom: gapFrom, gapFrom + 1: gapFrom, gapEnd: gapFrom, gapEnd + 1: gapEnd + 1,
+	} {
+		if got := l.Tier().StartFor(offset); got != want {
+			t.Errorf("without the records below %d the log starts at %d, want %d", offset, got, want)
+		}
+	}
+	must(t, l.MoveStart(gapFrom+5)) // as a leader of another release may have done
+	if got := l.Tier().StartFor(gapEnd); got != gapFrom+5 {
+		t.Errorf("a log that starts inside the gap is to start at %d, want %d", got, gapFrom+5)
+	}
+}
+
+func TestCompactionKeepsAGap(t *testing.T) {
+	o := options(newFS(t))
+	o.Config.Compacted = true
+	l := newGapLog(t, o)
+	for _, offset := range []int64{gapEnd + 2, gapEnd + 4} { // each replaces all earlier records
+		l.roll()
+		l.follow(l.records(offset))
+	}
+	l.roll()
+	_, err := l.Clean(t.Context(), CleanOptions{Bound: l.RecoveryPoint(), Index: compact.Limits{Bytes: 1 << 10, Load: 0.9}})
+	must(t, err)
+	must(t, l.Close())
+	l.Log = mustOpen(t, reopened(o, l.Log, true))
+	if got := l.Tier().Skips(); !slices.Equal(got, tierlog.Skips{{From: gapFrom, To: gapEnd}}) {
+		t.Errorf("after compaction the skips are %v", got)
+	}
+	if got := l.Tier().StartFor(gapEnd + 4); got != gapFrom {
+		t.Errorf("a trim that deletes no record after the gap moves the start to %d, want %d", got, gapFrom)
+	}
+	retain(t, l.Log, Retention{Ms: -1, Bytes: 1})
+	if got := l.StartOffset(); got != gapFrom {
+		t.Errorf("retention moves the start to %d, want %d", got, gapFrom)
 	}
 }

@@ -5,6 +5,7 @@ import (
 	"math"
 
 	"gregor/internal/logapi/mirrorlog"
+	"gregor/internal/logapi/tierlog"
 	"gregor/log/batch"
 )
 
@@ -18,6 +19,8 @@ type Rules struct {
 	RoundEnd int64
 	// Producers are the last batches of the producers that the log knows.
 	Producers map[int64]LastBatch
+	// Skips are the offsets that the log has skipped. Their empty batches stay, since nothing else shows them.
+	Skips tierlog.Skips
 }
 
 // LastBatch is the last batch of a producer.
@@ -178,7 +181,8 @@ func (f *Filter) judge(h *batch.Header, b []byte) (v verdict, err error) {
 		v.free = f.txns.data(h)
 		v.discard = v.free
 	}
-	v.retain = f.lastOfProducer(h) || h.LastOffset()+1 == f.rules.RoundEnd
+	skipped := f.rules.Skips.Next(h.BaseOffset) > h.BaseOffset
+	v.retain = skipped || f.lastOfProducer(h) || h.LastOffset()+1 == f.rules.RoundEnd
 	return v, nil
 }
 

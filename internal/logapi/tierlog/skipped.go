@@ -3,8 +3,8 @@ package tierlog
 import "gregor/log/batch"
 
 // A log that may have lost its end skips offsets. An empty batch spans them, and a second one ends a range that is too
-// wide for one. A consumer that has read all records before the range commits its first offset, and would be out of
-// range if the log started later. So the range begins a segment, which retention deletes only with the next record.
+// wide for one. The range begins a segment, and compaction keeps it so. The log can then go on starting at the
+// range when all records before it are deleted; see Skips.StartFor.
 
 const (
 	// MinSkipped is the least number of offsets in such a range.

@@ -32,6 +32,18 @@ func (s Skips) Next(offset int64) int64 {
 	return offset
 }
 
+// StartFor returns where a log starts once its records below offset are deleted. A consumer that has read all records
+// before a range commits its first offset, and has missed nothing. So the log start passes a range only together with
+// a record after it. Whatever decides on a log start applies this; a copy takes the start of its original as it is.
+func (s Skips) StartFor(offset int64) int64 {
+	for _, skip := range slices.Backward(s) {
+		if skip.From < offset && offset <= skip.To {
+			offset = skip.From
+		}
+	}
+	return offset
+}
+
 // Move returns offset+n, where skipped offsets do not count towards n. offset must not be negative. The result may lie
 // outside the log.
 func (s Skips) Move(offset, n int64) int64 {

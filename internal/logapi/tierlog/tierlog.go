@@ -16,9 +16,10 @@ type Tier interface {
 	// Epochs returns the leader epochs in ascending order. The first ones may end below the log start.
 	Epochs() []Epoch
 	// Skips returns the ranges that restores have skipped in the local segments, and in those deleted since the log was
-	// opened. It reads the start of each segment with MinSkipped or more offsets, once. It does not find a range whose
-	// empty batch compaction has removed.
+	// opened. It reads the start of each segment with MinSkipped or more offsets, once.
 	Skips() Skips
+	// StartFor is Skips.StartFor for the local segments. It does not lead below the local start.
+	StartFor(offset int64) int64
 	// UndecidedBelow reports whether a transaction whose outcome is not known began below offset. Its first records
 	// may have left the log.
 	UndecidedBelow(offset int64) bool

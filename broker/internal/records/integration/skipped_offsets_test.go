@@ -193,3 +193,59 @@ func TestQueueThatIsAheadOfALostEndGetsNewJobs(t *testing.T) {
 		}
 	})
 }
+
+// trimTo wants a low watermark that tells the client that its request was met.
+func (j *jobs) trimTo(offset, wantStart int64) {
+	j.T.Helper()
+	r := kafkatest.Do[*kmsg.DeleteRecordsResponse](j.admin, 0, kafkatest.DeleteRecordsRequest(jobTopic, 0, offset))
+	got := r.Topics[0].Partitions[0]
+	kafkatest.WantCode(j.T, "trim", got.ErrorCode, nil)
+	if start := j.Partition(jobTopic, 0).Log.StartOffset(); start != wantStart || got.LowWatermark != offset {
+		j.T.Errorf("after a trim to %d the log starts at %d, want %d; the low watermark is %d",
+			offset, start, wantStart, got.LowWatermark)
+	}
+}
+
+func TestTrimKeepsThePositionBeforeSkippedOffsets(t *testing.T) {
+	t.Parallel()
+	for _, tiered := range []bool{false, true} {
+		t.Run(fmt.Sprint("tiered=", tiered), func(t *testing.T) {
+			b := startTiered(t)
+			var config []string
+			if tiered {
+				config = tieredTopic()
+			}
+			j := create(b.Broker, b.c, 1, config...)
+			j.write("a")
+			j.skipTo(2_000_000, 4_000_000)
+			for range 3 {
+				j.write(strings.Repeat("b", 33500))
+			}
+			l := wholelog.ForConsumer(j.Partition(jobTopic, 0))
+			waittest.For(t, func() bool { return !tiered || l.LocalStart() > 4_000_000 })
+			fetch := func(version int16, offset int64) kmsg.FetchResponseTopicPartition {
+				r := kafkatest.FetchRequest(jobTopic, 0, offset, 2*kafkatest.Timeout)
+				return kafkatest.Do[*kmsg.FetchResponse](b.c, version, r).Topics[0].Partitions[0]
+			}
+			for _, offset := range []int64{500, 2_000_000, 4_000_000} {
+				j.trimTo(offset, 1)
+			}
+			for _, version := range []int16{0, 2, 4, 11, 12} {
+				kafkatest.WantCode(t, "fetch of the trimmed record", fetch(version, 0).ErrorCode, kerr.OffsetOutOfRange)
+				got := fetch(version, 1)
+				if kafkatest.WantCode(t, "fetch after it", got.ErrorCode, nil); len(got.RecordBatches) == 0 {
+					t.Errorf("version %d gets nothing", version)
+				}
+			}
+			j.trimTo(4_000_001, 4_000_001)
+		})
+	}
+}
+
+// The restore of a topic skips the offsets below the start of the original, which did have records.
+func TestRestoredTopicGetsTheStartOfItsOriginal(t *testing.T) {
+	j := startJobs(t)
+	j.skipTo(2_000_000)
+	j.SetTopicConfig(jobTopic, "gregor.restoring", "true")
+	j.trimTo(2_000_000, 2_000_000)
+}

@@ -3,6 +3,7 @@ package logoffsets
 import (
 	"context"
 	"fmt"
+	"time"
 
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
@@ -12,6 +13,7 @@ import (
 	"gregor/broker/internal/core/systemtopic"
 	"gregor/broker/internal/replication/replica"
 	"gregor/broker/internal/replication/syncbarrier"
+	"gregor/broker/internal/replication/wholelog"
 	"gregor/log/logdir"
 	"gregor/wire"
 )
@@ -19,6 +21,8 @@ import (
 // DeleteRecords, versions 0 to 2, advances the log start offsets of partitions (KIP-107).
 //
 //   - Offset -1 means the high watermark. A higher offset is out of range; one below the log start changes nothing.
+//   - The log start stays before skipped offsets until a record after them is deleted. No record lies between it and
+//     the requested offset, so the low watermark of a success is at least that offset, as clients expect.
 //   - With one replica, acknowledged records count as below the high watermark: the request waits for their sync.
 //   - Topics without delete in cleanup.policy get POLICY_VIOLATION, and internal topics INVALID_TOPIC_EXCEPTION.
 //   - Mirror topics get POLICY_VIOLATION too, because they follow the log start of their source.
@@ -31,11 +35,16 @@ import (
 // toHighWatermark asks for all records that can be read.
 const toHighWatermark = -1
 
+// storePatience is how long a request waits for tiered storage to show skipped offsets.
+const storePatience = 5 * time.Second
+
 func (h *Handler) handleDeleteRecords(ctx context.Context, req api.Request) wire.Reply {
 	r := req.Body.(*kmsg.DeleteRecordsRequest)
 	resp := kmsg.NewPtrDeleteRecordsResponse()
 	var deletions []recordDeletion
 	var waits []syncbarrier.Wait
+	lookups, cancel := context.WithTimeout(ctx, storePatience)
+	defer cancel()
 	for i := range r.Topics {
 		in := &r.Topics[i]
 		if len(in.Partitions) == 0 {
@@ -61,14 +70,14 @@ func (h *Handler) handleDeleteRecords(ctx context.Context, req api.Request) wire
 				one.ErrorCode = kafkaerr.Code(denied)
 				continue
 			}
-			part, start, err := h.newLogStart(in.Topic, p.Partition, p.Offset)
+			part, below, err := h.checkDeletion(in.Topic, p.Partition, p.Offset)
 			if err != nil {
 				one.ErrorCode = kafkaerr.Code(err)
 				continue
 			}
-			d := recordDeletion{partition: part, start: start, result: one}
+			d := recordDeletion{partition: part, below: below, start: newLogStart(lookups, part, below), result: one}
 			deletions = append(deletions, d)
-			waits = append(waits, syncbarrier.Wait{Partition: part, End: start, Done: d.setError})
+			waits = append(waits, syncbarrier.Wait{Partition: part, End: below, Done: d.setError})
 		}
 		resp.Topics = append(resp.Topics, out)
 	}
@@ -82,7 +91,8 @@ func (h *Handler) handleDeleteRecords(ctx context.Context, req api.Request) wire
 // recordDeletion is one partition of a DeleteRecords request.
 type recordDeletion struct {
 	partition *replica.Partition
-	start     int64
+	below     int64 // the requested offset
+	start     int64 // the new log start
 	result    *kmsg.DeleteRecordsResponseTopicPartition
 }
 
@@ -107,7 +117,7 @@ func (h *Handler) deleteRecords(req api.Request, deletions []recordDeletion, res
 			d.setError(err)
 			continue
 		}
-		d.result.LowWatermark = d.partition.Log.StartOffset()
+		d.result.LowWatermark = max(d.partition.Log.StartOffset(), d.below)
 		moved = append(moved, d.partition.ID())
 		topics[d.partition.Topic] = true
 		if d.start > before {
@@ -129,9 +139,17 @@ func (h *Handler) deleteRecords(req api.Request, deletions []recordDeletion, res
 	}
 }
 
-// newLogStart checks one partition of a request and returns where its log is to start. The offset is fixed when the
-// request arrives, so that records written while it waits are kept.
-func (h *Handler) newLogStart(name string, number int32, offset int64) (*replica.Partition, int64, error) {
+// newLogStart returns where the log of p starts without its records below an offset.
+func newLogStart(ctx context.Context, p *replica.Partition, below int64) int64 {
+	if p.Topic.Config().Restoring {
+		return below // a copy takes the start of its original
+	}
+	return wholelog.Waiting(ctx, p).StartFor(below)
+}
+
+// checkDeletion checks one partition of a request and returns the offset below which its records go. That is fixed
+// when the request arrives, so that records written while it waits are kept.
+func (h *Handler) checkDeletion(name string, number int32, offset int64) (*replica.Partition, int64, error) {
 	t := h.catalog.ByName(name)
 	if err := systemtopic.Protected(h.Settings(), name).CheckTrim(); t != nil && err != nil {
 		return nil, 0, err

@@ -61,10 +61,12 @@ func (p *pendingDeletion) decide(d recordDeletion, now time.Time) bool {
 		return true
 	}
 	d.result.LowWatermark = low
-	// The low watermark leaves out a replica that is down, and an unclean election can choose that one.
+	// The low watermark leaves out a replica that is down, and an unclean election can choose that one. It may have
+	// records at offsets that this log has skipped.
 	lead := d.partition.Leadership()
-	kept := len(lead.ISR) == len(lead.Replicas) || p.handler.KeepStart(d.partition, d.start)
+	kept := len(lead.ISR) == len(lead.Replicas) || p.handler.KeepStart(d.partition, d.below)
 	if kept && low >= d.start {
+		d.result.LowWatermark = max(low, d.below)
 		return true
 	}
 	select {

@@ -212,11 +212,11 @@ func TestReplicaThatIsFarBehindPassesAllOffsets(t *testing.T) {
 
 func TestTrimOutlastsAnUncleanElection(t *testing.T) {
 	for name, c := range map[string]struct {
-		trimTo int64
-		want   []string
+		trimTo, start int64
+		want          []string
 	}{
-		"within the replica": {trimTo: 1, want: []string{"b", "new"}},
-		"beyond the replica": {trimTo: 3, want: []string{"new"}},
+		"within the replica": {trimTo: 1, start: 1, want: []string{"b", "new"}},
+		"beyond the replica": {trimTo: 3, start: 2, want: []string{"new"}}, // the gap begins there
 	} {
 		brokertest.Subtest(t, name, func(t testing.TB) {
 			cluster := startLossCluster(t, []int32{1, 2})
@@ -232,10 +232,32 @@ func TestTrimOutlastsAnUncleanElection(t *testing.T) {
 			cluster.Brokers[2].Kill()
 			cluster.Start(2)
 			leader = cluster.WaitForISR(events, 0, 2)
-			kafkatest.WantCode(t, "fetching", leader.Dial().Fetch(events, 0, c.trimTo-1, 0).ErrorCode, kerr.OffsetOutOfRange)
-			wantEvents(leader, c.trimTo, c.want...)
+			kafkatest.WantCode(t, "fetching", leader.Dial().Fetch(events, 0, c.start-1, 0).ErrorCode, kerr.OffsetOutOfRange)
+			wantEvents(leader, c.start, c.want...)
 		})
 	}
+}
+
+func TestLaterLeaderKeepsThePositionBeforeATrimmedGap(t *testing.T) {
+	brokertest.Run(t, func(t testing.TB) {
+		cluster := startLossCluster(t, []int32{1, 2})
+		cluster.write("a")
+		cluster.Brokers[2].Stop()
+		cluster.WaitForISR(events, 0, 1)
+		cluster.replaceLeader(1, 2)
+		next := cluster.write("new")
+		cluster.Start(1)
+		leader := cluster.WaitForISR(events, 0, 1, 2)
+		r := kafkatest.Do[*kmsg.DeleteRecordsResponse](leader.Dial(), 2, kafkatest.DeleteRecordsRequest(events, 0, next))
+		got := r.Topics[0].Partitions[0]
+		if kafkatest.WantCode(t, "trimming", got.ErrorCode, nil); got.LowWatermark != next {
+			t.Errorf("the low watermark is %d, want %d", got.LowWatermark, next)
+		}
+		cluster.Brokers[2].Stop()
+		leader = cluster.WaitForISR(events, 0, 1)
+		kafkatest.WantCode(t, "fetching", leader.Dial().Fetch(events, 0, 0, 0).ErrorCode, kerr.OffsetOutOfRange)
+		wantEvents(leader, 1, "new")
+	})
 }
 
 func onBoot(b *brokertest.Broker, id string) *brokertest.Broker {

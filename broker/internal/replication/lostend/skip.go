@@ -36,7 +36,7 @@ func Skip(l *log.Log, f *log.Follower, next int64) error {
 	return span(l, f, epoch, next)
 }
 
-// span begins at the log end, so that retention keeps that position valid; see tierlog.OnlySkips.
+// span begins at the log end, so that this position stays valid; see tierlog.Skips.StartFor.
 func span(l *log.Log, f *log.Follower, epoch int32, next int64) error {
 	end := l.EndOffset()
 	_, err := f.Append(tierlog.Filler(end, min(next, end+maxReserve)-1, epoch))

@@ -4,6 +4,8 @@ import (
 	"iter"
 	"math"
 
+	"gregor/broker/internal/replication/replica"
+	"gregor/internal/logapi/tierlog"
 	"gregor/log"
 	"gregor/log/batch"
 )
@@ -33,4 +35,40 @@ func (l Log) Headers(offset int64, limit log.ReadLimit) iter.Seq2[log.EntryHeade
 			slice.Release()
 		}
 	}
+}
+
+// StartFor is tierlog.Skips.StartFor for both tiers. A range that the store cannot show counts as records, so that a
+// trim does not depend on the store.
+func (l Log) StartFor(offset int64) int64 {
+	offset = l.Tier().StartFor(offset)
+	for l.IsRemote(offset - 1) {
+		skip, found := l.remoteSkip(offset - 1)
+		start := tierlog.Skips{skip}.StartFor(offset)
+		if !found || start == offset {
+			break
+		}
+		offset = max(start, l.StartOffset())
+	}
+	return offset
+}
+
+// remoteSkip returns the skipped range with which the remote segment that holds an offset begins.
+func (l Log) remoteSkip(offset int64) (skip tierlog.Skip, found bool) {
+	var s replica.RemoteSegment
+	err := l.askRemote(func(r replica.RemoteReader) (err error) {
+		s, err = r.Segment(l.partition, offset)
+		return err
+	})
+	if err != nil || s.End-s.Start < tierlog.MinSkipped {
+		return tierlog.Skip{}, false
+	}
+	skip = tierlog.Skip{From: s.Start, To: max(s.Start, l.StartOffset())}
+	for h, err := range l.Headers(skip.To, log.ToHighWatermark) {
+		if err != nil || !IsEmpty(h.Entry) {
+			break
+		}
+		skip.To = h.LastOffset + 1
+		found = true
+	}
+	return skip, found && skip.To-skip.From >= tierlog.MinSkipped
 }

@@ -103,21 +103,23 @@ func (s State) RetainedStart() int64 {
 	if r.Bytes >= 0 {
 		total = s.bytes()
 	}
-	next := start // differs from start after skipped offsets, which go only with the next record
+	var skipped tierlog.Skips
 	for remote := range s.view().From(start) {
 		total -= s.counted(remote)
 		over := r.Bytes >= 0 && total >= r.Bytes && !s.afterRun(remote.MaxTimestamp)
-		skips := remote.Start > next // offsets that are only local, or of which nothing is known
+		skips := remote.Start > start // offsets that are only local, or of which nothing is known
 		if !r.expired(remote) && !over || r.keeps(remote) || skips || remote.End >= s.Stable {
 			break
 		}
-		// Without copying, no later segment would come to release them.
-		spared := s.Copy && tierlog.OnlySkips(int64(remote.Size), remote.End+1-remote.Start, start < next)
-		if next = remote.End + 1; !spared {
-			start = next
+		continues := skipped.StartFor(start) < start
+		// Without copying, no later segment would come to release one that is only in the store.
+		releasable := s.Copy || start >= s.LocalStart
+		if releasable && tierlog.OnlySkips(int64(remote.Size), remote.End+1-remote.Start, continues) {
+			skipped = append(skipped, tierlog.Skip{From: start, To: remote.End + 1})
 		}
+		start = remote.End + 1
 	}
-	return start
+	return skipped.StartFor(start)
 }
 
 // bytes returns the size of both tiers. A local segment that is partly copied counts only with that part.
