@@ -237,8 +237,6 @@ type cleaner struct {
 	done          Cleaned
 	progress      cleanProgress
 	room          diskroom.Claim // of the outputs that are being written, or nil
-	unchanged     func() bool    // reports whether the current group is one segment, of which all was kept so far
-	shortage      error          // why nothing more of the current group is written; see takeRoom
 	buf           []byte         // for reading
 	big           []byte         // for entries larger than buf
 
@@ -281,10 +279,16 @@ func (c *cleaner) run() error {
 		return err
 	}
 	last := c.list.find(c.index.End() - 1)
+	var shortage error
 	for _, group := range c.groupBySize(c.list[:last+1]) {
-		if err := c.cleanGroup(group); err != nil {
+		passed, err := c.cleanGroup(group)
+		if err != nil && !passed {
 			return err
 		}
+		shortage = cmp.Or(shortage, err) // a later group may free the room that this one lacks
+	}
+	if shortage != nil {
+		return shortage
 	}
 	c.done.Next = c.index.End()
 	c.advance(first)

@@ -12,6 +12,7 @@ import (
 	"gregor/internal/logapi/diskroom"
 	"gregor/internal/logapi/diskturn"
 	"gregor/log/batch"
+	"gregor/log/compact"
 	"gregor/log/vfs"
 )
 
@@ -45,26 +46,8 @@ func (c *cleaner) claimRoom(expected int64) (end func()) {
 	c.room = c.Room().Open(diskroom.Replacement, expected)
 	return func() {
 		c.room.Keep()
-		c.room, c.shortage = nil, nil
+		c.room = nil
 	}
-}
-
-// takeRoom asks for room for the next bytes of out. If there is none, but compaction has changed nothing so far, it
-// empties out and lets the clean read on. A large segment that stays as it is must not hold up those after it.
-func (c *cleaner) takeRoom(out *output, bytes int) error {
-	if c.shortage != nil {
-		if c.unchanged() {
-			return nil
-		}
-		return c.shortage
-	}
-	err := c.room.Take(c.ctx, int64(bytes))
-	if !diskroom.Lacks(err) || c.unchanged == nil || !c.unchanged() {
-		return err
-	}
-	c.shortage = err
-	c.room.Free()
-	return out.file.Truncate(0)
 }
 
 // newOutput creates the .log.cleaned file, after it removes any files that a failed clean has left.
@@ -87,27 +70,59 @@ func (c *cleaner) newOutput(base int64) (*output, error) {
 // exists.
 func segmentExts() []string { return []string{logExt, indexExt, timeExt, txnExt} }
 
-// cleanGroup compacts segments and swaps the result in. It leaves a single segment alone if nothing in it would
-// change.
-func (c *cleaner) cleanGroup(old segments) error {
-	defer c.claimRoom(old.size())() // how much compaction keeps is not known beforehand, so nothing is reserved
+// cleanGroup compacts segments and swaps the result in. If the disk has no room for a copy of their size, a trial first
+// finds out how much is kept. passed says that the segments stay as they are, and that the clean can go on after them.
+func (c *cleaner) cleanGroup(old segments) (passed bool, err error) {
+	size := old.size()
+	if size <= c.Room().Available(diskroom.Replacement) {
+		defer c.claimRoom(size)() // how much is kept is not known, so nothing is reserved
+		return false, c.rewrite(old)
+	}
+	trial, err := c.try(old)
+	if err != nil {
+		return false, c.writeError(err)
+	}
+	if len(old) == 1 && !trial.Stats().Changed() {
+		c.filter.Pass(trial)
+		c.countGroup(1, 1)
+		return true, nil
+	}
+	kept := trial.Stats().BytesKept
+	need := kept + min(old[0].indexBytes(), kept)
+	defer c.claimRoom(need)()
+	c.room.Repays(size - kept)
+	if err := c.room.Reserve(c.ctx, need); err != nil {
+		c.filter.Pass(trial)
+		return diskroom.Lacks(err), c.writeError(err)
+	}
+	return false, c.rewrite(old)
+}
+
+// try passes segments through a trial of the filter, and writes nothing.
+func (c *cleaner) try(old segments) (trial *compact.Filter, err error) {
+	trial = c.filter.Trial()
+	var kept []byte
+	return trial, c.entriesFor(trial, old, func(b []byte) (err error) {
+		kept, err = trial.Entry(kept[:0], b)
+		return err
+	})
+}
+
+// rewrite replaces segments with what the filter keeps. It leaves a single segment alone if nothing in it would change.
+func (c *cleaner) rewrite(old segments) error {
 	out, err := c.newOutput(old[0].base)
 	if err != nil {
 		return c.writeError(err)
 	}
 	outs := outputs{out}
 	before := c.filter.Stats()
-	c.unchanged = func() bool {
-		now := c.filter.Stats()
-		return len(old) == 1 && now.BytesKept-before.BytesKept == now.BytesRead-before.BytesRead &&
-			now.EntriesRebuilt == before.EntriesRebuilt
+	err = c.entriesFor(c.filter, old, func(b []byte) error { return c.filterEntry(&outs, b) })
+	if err == nil {
+		err = c.write(outs.last())
 	}
-	err = c.cleanInto(&outs, old)
 	after := c.filter.Stats()
-	unchanged := c.unchanged() && after.BytesKept-before.BytesKept == old[0].size.Load()
-	if !unchanged {
-		err = cmp.Or(err, c.shortage)
-	}
+	unchanged := len(old) == 1 && after.BytesKept-before.BytesKept == old[0].size.Load() &&
+		after.EntriesRebuilt == before.EntriesRebuilt
 	for i := 0; i < len(outs) && err == nil && !unchanged; i++ {
 		err = c.finish(outs[i], old)
 	}
@@ -119,10 +134,14 @@ func (c *cleaner) cleanGroup(old segments) error {
 	} else if err := c.swap(outs, old); err != nil {
 		return err
 	}
-	c.done.Filter = after
-	c.done.SegmentsOld += len(old)
-	c.done.SegmentsNew += len(outs)
+	c.countGroup(len(old), len(outs))
 	return err
+}
+
+func (c *cleaner) countGroup(segmentsOld, segmentsNew int) {
+	c.done.Filter = c.filter.Stats()
+	c.done.SegmentsOld += segmentsOld
+	c.done.SegmentsNew += segmentsNew
 }
 
 // writeError adds the directory to err, and wraps ErrNoSpace if the disk is full.
@@ -146,8 +165,8 @@ func (c *cleaner) discardOutputs(outs outputs, cause error) (err error) {
 	return cmp.Or(cause, err) // the next clean or Open removes any file that is left
 }
 
-// cleanInto passes the segments through the filter into outs.
-func (c *cleaner) cleanInto(outs *outputs, old segments) error {
+// entriesFor calls visit with each entry of the segments, and prepares the filter for each segment.
+func (c *cleaner) entriesFor(filter *compact.Filter, old segments, visit func(b []byte) error) error {
 	for _, s := range old {
 		written, err := s.modified()
 		if errors.Is(err, fs.ErrNotExist) {
@@ -156,19 +175,19 @@ func (c *cleaner) cleanInto(outs *outputs, old segments) error {
 		if err != nil {
 			return err
 		}
-		c.filter.KeepLegacyDeletes = written > c.legacyHorizon
-		c.filter.KeepDeletesFrom(c.purges.heldFrom())
-		if err := c.entries(s, s.base, func(b []byte) (bool, error) { return true, c.filterEntry(outs, b) }); err != nil {
+		filter.KeepLegacyDeletes = written > c.legacyHorizon
+		filter.KeepDeletesFrom(c.purges.heldFrom())
+		if err := c.entries(s, s.base, func(b []byte) (bool, error) { return true, visit(b) }); err != nil {
 			return err
 		}
 	}
-	return c.write(outs.last())
+	return nil
 }
 
 // filterEntry appends to outs what the filter keeps of one entry.
 func (c *cleaner) filterEntry(outs *outputs, b []byte) error {
 	out := outs.last()
-	if err := c.takeRoom(out, 0); err != nil { // the clean may read for a long time without writing
+	if err := c.room.Take(c.ctx, 0); err != nil { // the clean may read for a long time without writing
 		return err
 	}
 	from := len(out.buf)
@@ -225,8 +244,7 @@ func (c *cleaner) write(out *output) error {
 	if len(out.buf) == 0 {
 		return nil
 	}
-	if err := c.takeRoom(out, len(out.buf)); err != nil || c.shortage != nil {
-		out.buf = out.buf[:0]
+	if err := c.room.Take(c.ctx, int64(len(out.buf))); err != nil {
 		return err
 	}
 	// A write that extends the file would make XFS set aside as much space again, which the claim does not cover.

@@ -149,6 +149,7 @@ func (c *cleaner) dropBelowStart(s *segment, start, next int64) error {
 	kept := batch.HeaderSize + s.size.Load() - cut.pos
 	need := kept + min(s.indexBytes(), kept)
 	defer c.claimRoom(need)()
+	c.room.Repays(s.size.Load() - kept)
 	if err := c.room.Reserve(c.ctx, need); err != nil {
 		return err
 	}

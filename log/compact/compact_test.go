@@ -289,3 +289,26 @@ func BenchmarkOffsets(b *testing.B) {
 		o.put(key, int64(i))
 	}
 }
+
+func TestTombstonesWaitForValuesThatWerePassed(t *testing.T) {
+	tombstone := one(t, batch.Options{BaseOffset: 1}, "k", "-")
+	stamped, _ := clean(t, [][]byte{tombstone}, Rules{Now: 1, DeleteRetentionMs: 1})
+	for name, later := range map[string][]byte{"new": tombstone, "expired": stamped[0]} {
+		value := one(t, batch.Options{}, "k", "v")
+		x := NewIndex(Limits{Bytes: 1 << 20, Load: 0.9}, 0, 1000, nil)
+		for _, b := range [][]byte{value, later} {
+			if ok, err := x.Add(b); err != nil || !ok {
+				t.Fatal(ok, err)
+			}
+		}
+		f := NewFilter(x, Rules{Now: 100, RoundEnd: 1000}, nil)
+		trial := f.Trial()
+		if left, err := trial.Entry(nil, value); err != nil || len(left) > 0 {
+			t.Fatalf("the trial keeps %d bytes of a deleted value: %v", len(left), err)
+		}
+		f.Pass(trial)
+		if left, err := f.Entry(nil, later); err != nil || !bytes.Equal(left, later) {
+			t.Errorf("the %s tombstone has changed, although its value stays: %v", name, err)
+		}
+	}
+}

@@ -41,6 +41,9 @@ type Stats struct {
 	LargestEntry                             int // bytes of the largest entry that was read
 }
 
+// Changed reports whether an entry was removed or rebuilt.
+func (s Stats) Changed() bool { return s.BytesKept != s.BytesRead || s.EntriesRebuilt > 0 }
+
 // Filter passes the entries of the log, from its first segment on, through an index. Entries come in the order of offsets.
 type Filter struct {
 	// KeepLegacyDeletes keeps tombstones of magic 0 and 1, which have no delete horizon: the segment that they come from is not old enough.
@@ -57,11 +60,31 @@ type Filter struct {
 
 	keepFrom    int64 // see KeepDeletesFrom
 	purgedBelow int64 // see TakePurged
+	incomplete  bool  // see Pass
 }
 
 // NewFilter makes a filter. aborted are the aborted transactions of the log from its first segment to the end of the index's last, by first offset.
 func NewFilter(x *Index, r Rules, aborted []Aborted) *Filter {
 	return &Filter{index: x, rules: r, txns: newTransactions(aborted), keepFrom: math.MaxInt64}
+}
+
+// Trial returns a filter that goes on from where f is, to find out what f would keep. It does not change f.
+func (f *Filter) Trial() *Filter {
+	return &Filter{index: f.index, rules: f.rules, txns: f.txns.clone(), keepFrom: f.keepFrom, incomplete: f.incomplete}
+}
+
+// Pass continues after the entries that trial has seen, which stay in the log as they are. If trial would have changed
+// them, later tombstones and markers neither go nor get a delete horizon, since what they delete may still be there.
+func (f *Filter) Pass(trial *Filter) {
+	s := trial.stats
+	f.txns = trial.txns
+	f.incomplete = f.incomplete || s.Changed()
+	f.stats.EntriesRead += s.EntriesRead
+	f.stats.EntriesKept += s.EntriesRead
+	f.stats.RecordsRead += s.RecordsRead
+	f.stats.RecordsKept += s.RecordsRead
+	f.stats.BytesRead += s.BytesRead
+	f.stats.BytesKept += s.BytesRead
 }
 
 // KeepDeletesFrom keeps the tombstones and markers from offset on even after their delete horizon, for a replica that
@@ -78,7 +101,7 @@ func (f *Filter) TakePurged() int64 {
 
 // purge reports whether an expired tombstone or marker may be removed, and notes that it is.
 func (f *Filter) purge(offset int64) bool {
-	if offset >= f.keepFrom {
+	if offset >= f.keepFrom || f.incomplete {
 		return false
 	}
 	f.purgedBelow = offset + 1
@@ -153,7 +176,9 @@ func (f *Filter) modern(dst, b []byte) ([]byte, error) {
 		return f.emptied(dst, b, &h, v), nil
 	}
 	_, stamped := h.DeleteHorizon()
-	restamp := batch.Restamp{Set: !stamped && (tombstones || h.Control() && v.free), Horizon: later(f.rules.Now, f.rules.DeleteRetentionMs)}
+	deletes := tombstones || (h.Control() && v.free)
+	horizon := later(f.rules.Now, f.rules.DeleteRetentionMs)
+	restamp := batch.Restamp{Set: deletes && !stamped && !f.incomplete, Horizon: horizon}
 	if kept == int(h.Count) && !restamp.Set {
 		return append(dst, b...), nil
 	}

@@ -2,6 +2,7 @@ package compact
 
 import (
 	"encoding/binary"
+	"maps"
 
 	"gregor/log/batch"
 )
@@ -36,6 +37,14 @@ type aborting struct {
 
 func newTransactions(aborted []Aborted) transactions {
 	return transactions{list: aborted, aborting: map[int64]*aborting{}, committed: map[int64]struct{}{}}
+}
+
+func (t *transactions) clone() transactions {
+	c := transactions{list: t.list, next: t.next, aborting: map[int64]*aborting{}, committed: maps.Clone(t.committed)}
+	for id, a := range t.aborting {
+		c.aborting[id] = new(*a)
+	}
+	return c
 }
 
 // begin takes note of the aborted transactions that begin at offset or before.

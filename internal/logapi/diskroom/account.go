@@ -14,7 +14,8 @@ import (
 type Use uint8
 
 const (
-	// Replacement is a copy whose original is deleted afterwards. It leaves the space that producers need.
+	// Replacement is a copy whose original is deleted afterwards. It leaves the space that producers need, except for
+	// what it repays.
 	Replacement Use = iota
 	// Addition is data that stays. It also keeps the disk below the point where records are deleted early.
 	Addition
@@ -57,6 +58,9 @@ type Entry interface {
 // space, so the caller must hold no lock of a log. Their errors are a *Shortage and those of ctx.
 type Claim interface {
 	Entry
+	// Repays says by how many bytes the copy of a Replacement is smaller than its original. It may borrow as many from
+	// the space that producers need. The call comes before Reserve.
+	Repays(bytes int64)
 	// Reserve sets space aside for bytes that Take will ask for later.
 	Reserve(ctx context.Context, bytes int64) error
 	// Take accounts for bytes that the job is about to write. It also fails within a reservation, and for 0 bytes, if
@@ -134,6 +138,9 @@ func (Unlimited) Keep() {}
 
 // Free implements Entry.
 func (Unlimited) Free() {}
+
+// Repays implements Claim.
+func (Unlimited) Repays(int64) {}
 
 // Reserve implements Claim.
 func (Unlimited) Reserve(context.Context, int64) error { return nil }

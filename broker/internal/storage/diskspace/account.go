@@ -26,6 +26,7 @@ type account struct {
 	working  int64 // written by running jobs
 	adding   int64 // the part of working and reserved that will stay, and so counts against the delete watermark
 	reserved int64 // promised to running jobs, and not written yet
+	firm     int64 // the part of reserved that is for jobs which repay, and so does not give way to producers
 	held     int64 // deleted files, caches and spilled requests
 
 	removed  []removal // the oldest first
@@ -72,14 +73,16 @@ func (a *account) remove(bytes int64, now time.Time) {
 // freeForProducers returns the free space by which the level is set. Passing use counts as free, because it gives way.
 // It at most doubles the space, so producers stop before the disk is full even if it fails to.
 func (a *account) freeForProducers() int64 {
-	return a.usage.Free + min(a.passing(), max(a.usage.Free, 0))
+	free := a.usage.Free - a.firm
+	return free + min(a.passing()+a.firm, max(free, 0))
 }
 
 // tight reports whether the disk is close enough to a watermark to free what costs nothing.
 func (a *account) tight() bool { return a.usage.Total > 0 && a.usage.Free < a.marks.tight() }
 
-// room returns how much more work of a kind may write. It is negative if running work has to give way.
-func (a *account) room(use diskroom.Use) int64 {
+// room returns how much more work of a kind may write, if the disk has repaid bytes more once it is done. The result is
+// negative if running work has to give way.
+func (a *account) room(use diskroom.Use, repaid int64) int64 {
 	if a.usage.Total <= 0 {
 		return math.MaxInt64 / 2 // the file system does not tell its size
 	}
@@ -90,12 +93,14 @@ func (a *account) room(use diskroom.Use) int64 {
 	case diskroom.Addition:
 		return min(free-a.marks.stop-a.marks.margin(), a.roomBelowDelete())
 	}
-	if a.level != open || a.usage.Free+a.passing() < a.marks.stop+a.marks.margin() {
+	leave := a.marks.stop + a.marks.margin()
+	if unused := a.usage.Free + a.passing(); a.level != open || unused < leave {
 		// Live data alone has brought the disk to the watermark. A replacement can shrink that data, so it may borrow
 		// half of the reserve.
-		return free - (a.usage.Free+a.passing()+1)/2
+		leave = (unused + 1) / 2
 	}
-	return free - a.marks.stop - a.marks.margin()
+	// The margin is never lent: offsets, transactions and the metadata are written meanwhile.
+	return free - max(leave-repaid, min(leave, a.marks.margin()))
 }
 
 // roomBelowDelete returns how much more live data the disk takes before records are deleted for it.

@@ -203,3 +203,28 @@ func TestAJobWaitsForTheSpaceOfRemovedFiles(t *testing.T) {
 		}
 	})
 }
+
+func TestAJobThatRepaysKeepsItsRoom(t *testing.T) {
+	const free, size = modelBytes * 55 / 1000, modelBytes * 4 / 100
+	m := newModel(t, 0, 0, modelBytes-free)
+	reserve := func(bytes, repaid int64) (diskroom.Claim, error) {
+		c := m.Open(diskroom.Replacement, bytes)
+		c.Repays(repaid)
+		return c, c.Reserve(t.Context(), bytes)
+	}
+	if _, err := reserve(size, 1000); !diskroom.Lacks(err) {
+		t.Errorf("a job has borrowed more than it repays: %v", err)
+	}
+	if _, err := reserve(free-m.measure().marks.step, modelBytes/2); !diskroom.Lacks(err) {
+		t.Errorf("a job has borrowed the margin: %v", err)
+	}
+	c, err := reserve(size, 4*size)
+	if err != nil {
+		t.Fatal(err)
+	}
+	for m.produce(10 << 10) {
+	}
+	if j := (&modelJob{Claim: c, size: size}); !m.step(j, size) || j.written < size {
+		t.Errorf("producers have taken the room of the job: %+v", m.measure())
+	}
+}

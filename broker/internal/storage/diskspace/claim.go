@@ -24,7 +24,7 @@ func (d *disk) Available(use diskroom.Use) int64 {
 	d.mu.Lock()
 	defer d.mu.Unlock()
 	d.refreshLocked()
-	return max(d.account.room(use), 0)
+	return max(d.account.room(use, 0), 0)
 }
 
 // RejectsProducers implements diskroom.Account.
@@ -89,8 +89,17 @@ func (d *disk) RemoveDeleted() {
 type claim struct {
 	disk              *disk
 	use               diskroom.Use
-	expected          int64
+	expected, repaid  int64
 	reserved, written int64
+}
+
+func (c *claim) Repays(bytes int64) {
+	c.disk.mu.Lock()
+	defer c.disk.mu.Unlock()
+	if invariants.Enabled && (c.use != diskroom.Replacement || c.reserved != 0) {
+		invariants.Failf("a claim of use %d repays after it has reserved %d bytes", c.use, c.reserved)
+	}
+	c.repaid = max(bytes, 0)
 }
 
 func (c *claim) Reserve(ctx context.Context, bytes int64) error { return c.grow(ctx, bytes, false) }
@@ -129,7 +138,7 @@ func (c *claim) try(bytes int64, write bool) (_ *diskroom.Shortage, passes bool)
 	if write {
 		more = max(bytes-c.reserved, 0)
 	}
-	room := a.room(c.use)
+	room := a.room(c.use, c.repaid)
 	lacking := more - room
 	if more == 0 {
 		lacking -= a.marks.step // a job that only just fitted need not give up for the next few records
@@ -141,7 +150,7 @@ func (c *claim) try(bytes int64, write bool) (_ *diskroom.Shortage, passes bool)
 	}
 	c.change(more, 0)
 	if invariants.Enabled && more > 0 {
-		a.assertGranted(c.use)
+		a.assertGranted(c.use, c.repaid)
 	}
 	if write {
 		c.change(-bytes, bytes)
@@ -157,6 +166,9 @@ func (c *claim) change(reserved, written int64) {
 	c.written += written
 	a.reserved += reserved
 	a.working += written
+	if c.repaid > 0 {
+		a.firm += reserved
+	}
 	if c.use == diskroom.Addition {
 		a.adding += reserved + written
 	}

@@ -11,20 +11,26 @@ func (a *account) assertBalanced() {
 	for _, r := range a.removed {
 		settling += r.bytes
 	}
-	if min(a.working, a.reserved, a.held, a.adding) < 0 || a.adding > a.working+a.reserved || settling != a.settling {
+	exceedsWhole := a.adding > a.working+a.reserved || a.firm > a.reserved
+	if min(a.working, a.reserved, a.firm, a.held, a.adding) < 0 || exceedsWhole || settling != a.settling {
 		invariants.Failf("the account of a disk does not add up: %+v", *a)
 	}
 }
 
-// assertGranted checks that a job which has just been given room can write all of it. That must not stop producers,
-// and data that stays must not have records deleted.
-func (a *account) assertGranted(use diskroom.Use) {
+// assertGranted checks that a job which has just been given room can write all of it. That must not stop producers
+// beyond what the job repays, and data that stays must not have records deleted.
+func (a *account) assertGranted(use diskroom.Use, repaid int64) {
 	if a.usage.Total <= 0 || use == diskroom.Rescue {
 		return
 	}
 	after := *a
 	after.usage.Free -= a.reserved
 	after.working += a.reserved
+	after.firm = 0
+	if after.usage.Free < 0 {
+		invariants.Failf("a job was given room that the disk does not have: %+v", *a)
+	}
+	after.usage.Free += repaid
 	if a.marks.levelAt(a.freeForProducers(), open) == open && a.marks.levelAt(after.freeForProducers(), open) != open {
 		invariants.Failf("a job was given room that producers need: %+v", *a)
 	}

@@ -442,3 +442,51 @@ func TestARestoreFromTheArchiveWaitsForRoom(t *testing.T) {
 		t.Errorf("message: %s", text)
 	}
 }
+
+// The copy takes 2 percent of the disk, which stops producers when 3 percent are left.
+func TestRewriteBorrowsWhatItFrees(t *testing.T) {
+	for name, free := range map[string]func(*fixture){
+		"trim":       func(f *fixture) { f.trim("a", 26) },
+		"compaction": func(f *fixture) { f.SetTopicConfig("a", "cleanup.policy", "compact", "max.compaction.lag.ms", "1") },
+	} {
+		for _, permille := range []int64{960, 972} {
+			t.Run(fmt.Sprint(name, permille), func(t *testing.T) {
+				onVirtualTime(t, func(t testing.TB) {
+					f := &fixture{disk: newDiskOf(200 * percent), dir: t.TempDir()}
+					f.start(t)
+					f.Dial().CreateTopic("a", 1)
+					for i := range 30 {
+						f.put("a", fmt.Sprint(i%4), "")
+					}
+					f.fill(permille)
+					free(f)
+					elapse(time.Minute)
+					if size := f.Partition("a", 0).Log.Size(); size > 5*percent {
+						t.Fatalf("the log has %d bytes; health reports %s", size, f.problems())
+					}
+					f.put("a", "k", "")
+				})
+			})
+		}
+	}
+}
+
+func TestCompactionPassesASegmentThatDoesNotFit(t *testing.T) {
+	onVirtualTime(t, func(t testing.TB) {
+		f := start(t)
+		f.Dial().CreateTopic("a", 1, "segment.bytes", "305000")
+		for i := range 30 {
+			f.put("a", fmt.Sprint(i), "")
+		}
+		for range 29 {
+			f.put("a", "garbage", "")
+		}
+		f.put("a", "0", "") // the first segment hardly shrinks
+		f.fill(930)
+		f.SetTopicConfig("a", "segment.bytes", "305000", "cleanup.policy", "compact", "max.compaction.lag.ms", "1")
+		elapse(5 * time.Minute)
+		if got := len(f.Dial().CommittedValues("a", 0)); got != 31 {
+			t.Errorf("the topic has %d records, want 31; health reports %s", got, f.problems())
+		}
+	})
+}

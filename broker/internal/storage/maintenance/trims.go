@@ -24,7 +24,7 @@ import (
 // often it is trimmed. A segment is copied a second time only if that frees more than it writes, or costs very little.
 //
 // A copy waits until the disk can spare its room. One that frees more than it writes is made at once if the disk
-// rejects producers, and before any record is deleted early.
+// is short of room, since it may not fit later, and before any record is deleted early.
 
 const (
 	// trimDelay lets the trims of many partitions share a round.
@@ -269,7 +269,9 @@ func (v *visit) examine() (needsCopy bool, err error) {
 	if !found {
 		return false, err
 	}
-	urgent := pays(s) && s.KeptBytes > 0 && (v.before.hurried || p.Log.Room().RejectsProducers())
+	room := p.Log.Room()
+	isShort := room.RejectsProducers() || room.Available(diskroom.Replacement) < s.TrimmedBytes+s.KeptBytes
+	urgent := pays(s) && s.KeptBytes > 0 && (v.before.hurried || isShort)
 	if s.Active {
 		v.again = true
 		err := spare.Use(logDirOf(p), func() error { return p.Log.Eraser().Roll(s.Base) })
