@@ -155,7 +155,9 @@ func (b *instance) startFetchers(fence *controlapi.Fence, repairer *repair.Repai
 	b.onStop(fetchers.Stop)
 	b.checks.Add(func() []problem.Problem {
 		if err := fetchers.Problem(); err != nil {
-			return []problem.Problem{{Kind: problem.DisputedRecords, Fails: true, Cause: err.Error()}}
+			p := problem.Problem{Kind: problem.DisputedRecords, Fails: true}
+			p.Cause = p.Advice.Addf("%v", err)
+			return []problem.Problem{p}
 		}
 		return nil
 	})

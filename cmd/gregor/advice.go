@@ -31,16 +31,17 @@ func (a *suggestions) flags() string {
 	return ""
 }
 
-// completeAttr implements slog.HandlerOptions.ReplaceAttr. It leaves alone the keys that hold what clients have sent.
+// completeAttr implements slog.HandlerOptions.ReplaceAttr.
 func (a *suggestions) completeAttr(_ []string, attr slog.Attr) slog.Attr {
-	switch attr.Key {
-	case slog.MessageKey, "fix", "command":
-		if attr.Value.Kind() == slog.KindString {
-			attr.Value = slog.StringValue(advice.Connect(attr.Value.String(), a.flags()))
-		}
-	case "error":
-		if err, ok := attr.Value.Any().(error); ok && ownership.Refused(err) {
-			attr.Value = slog.AnyValue(ownership.Explain(err))
+	if attr.Value.Kind() != slog.KindAny {
+		return attr
+	}
+	switch value := attr.Value.Any().(type) {
+	case advice.Adviser:
+		attr.Value = slog.StringValue(value.Text().With(a.flags()))
+	case error:
+		if attr.Key == "error" && ownership.Refused(value) {
+			attr.Value = slog.AnyValue(ownership.Explain(value))
 		}
 	}
 	return attr

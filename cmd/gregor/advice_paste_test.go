@@ -23,14 +23,14 @@ import (
 
 // offeredCommands reads the source, because no single cluster has every problem. It returns each call of advice.Command
 // with examples for its variables, and fails for a command of a problem that is made in another way.
-func offeredCommands(t *testing.T) []string {
-	commands := map[string]bool{}
+func offeredCommands(t *testing.T) []advice.Line {
+	commands := map[advice.Line]bool{}
 	inspect := func(path string, n ast.Node) {
 		switch n := n.(type) {
 		case *ast.CallExpr:
 			if isName(n.Fun, "advice", "Command") && literal(n.Args[0]) != "" {
 				example := exampleOf(n)
-				if !strings.Contains(example, " --data-dir ") { // that works on a stopped node
+				if !strings.Contains(string(example), " --data-dir ") { // that works on a stopped node
 					commands[example] = true
 				}
 			}
@@ -90,11 +90,13 @@ func namesGregor(e ast.Expr) bool {
 	return false
 }
 
-func exampleOf(call *ast.CallExpr) string {
+func exampleOf(call *ast.CallExpr) advice.Line {
 	command := literal(call.Args[0])
 	if call.Ellipsis.IsValid() {
 		return advice.Command(command, map[string][]any{
 			"config set":          {"min.insync.replicas=2", "--unset", "a", "--broker", 1},
+			"cluster drain":       {1, 2},
+			"cluster maintenance": {1, 2, "--end"},
 			"topic alter":         {advice.Operand("-a"), "-c", "retention.ms=1"},
 			"topic replicas":      {3, advice.Operand("a"), advice.Operand("-b")},
 			"security acl create": {"--user", "it's", "--operation", "read", "--topic", "a"},
@@ -126,18 +128,40 @@ func exampleText(e ast.Expr) string {
 	return "1"
 }
 
+// completion returns what the reader has to add to a command that is suggested by its name alone.
+func completion(command advice.Line) string {
+	return map[advice.Line]string{
+		"gregor apply":                          " --export",
+		"gregor cluster perf produce":           " a",
+		"gregor cluster remove":                 " 1",
+		"gregor explain group":                  " a",
+		"gregor group delete":                   " a",
+		"gregor group describe":                 " a",
+		"gregor group reset":                    " a --to end",
+		"gregor mirror create":                  " a --source source.properties --topics a",
+		"gregor mirror update":                  " a",
+		"gregor queue create":                   " a",
+		"gregor security acl delete --deny":     " --user a",
+		"gregor security user create":           " a",
+		"gregor security user create --replace": " a",
+		"gregor security user delete":           " a",
+		"gregor topic alter":                    " a -p 2",
+		"gregor topic describe":                 " a",
+		"gregor topic replicas":                 " 2",
+	}[command]
+}
+
 func TestOfferedCommandsReachTheCluster(t *testing.T) {
 	commands := offeredCommands(t)
 	if len(commands) < 20 {
 		t.Fatalf("the search has found only %q", commands)
 	}
+	t.Chdir(t.TempDir())
+	shell{T: t}.write("source.properties", "bootstrap.servers=source.invalid:9092\nsecurity.protocol=PLAINTEXT\n")
 	for _, command := range commands {
-		t.Run(command, func(t *testing.T) {
+		t.Run(string(command), func(t *testing.T) {
 			cluster := clitest.Listen(t)
-			line := advice.Connect(command, " -b "+cluster.Addr().String())
-			if line == command { // it would go to the default address
-				t.Fatal("advice.Connect does not know the command")
-			}
+			line := command.Text().With(" -b "+cluster.Addr().String()) + completion(command)
 			split, err := exec.CommandContext(t.Context(), "sh", "-c", `gregor() { printf '%s\n' "$@"; }; `+line).Output()
 			clitest.Check(t, err)
 
@@ -150,7 +174,7 @@ func TestOfferedCommandsReachTheCluster(t *testing.T) {
 					cluster.Close()
 				}
 			}()
-			root := rootCommand(streams{in: strings.NewReader(""), out: io.Discard, err: io.Discard})
+			root := rootCommand(streams{in: strings.NewReader("password\n"), out: io.Discard, err: io.Discard})
 			root.SetArgs(strings.Split(strings.TrimSuffix(string(split), "\n"), "\n"))
 			if err := root.ExecuteContext(ctx); ctx.Err() == nil {
 				t.Errorf("%s does not connect: %v", line, err)

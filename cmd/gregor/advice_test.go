@@ -1,16 +1,15 @@
 package main
 
 import (
-	"io"
-	"slices"
 	"strings"
 	"testing"
 
-	"github.com/spf13/cobra"
+	"github.com/twmb/franz-go/pkg/kerr"
+	"github.com/twmb/franz-go/pkg/kgo"
+	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"gregor/cmd/gregor/internal/clitest"
 	"gregor/cmd/gregor/internal/clitest/embedtest"
-	"gregor/cmd/gregor/internal/term/usage"
 	"gregor/internal/problem/advice"
 )
 
@@ -21,8 +20,9 @@ func TestLoggedCommandsReachThisBroker(t *testing.T) {
 		logger, err := o.logger(&out)
 		clitest.Check(t, err)
 		o.advice.aim("[::1]:19092", nil)
-		logger.Warn("see gregor cluster status", "command", "gregor cluster drain 2", "client", "gregor health")
-		for _, want := range []string{`status -b '[::1]:19092'"`, `drain 2 -b '[::1]:19092'"`, `gregor health"`} {
+		logger.Warn("a client sent gregor repair", "fix", advice.Textf("see %s", advice.Command("cluster status")),
+			"command", advice.Command("cluster drain", 2), "client", "gregor health")
+		for _, want := range []string{`status -b '[::1]:19092'"`, `drain 2 -b '[::1]:19092'"`, `gregor health"`, `repair"`} {
 			if !strings.Contains(out.String(), want) {
 				t.Errorf("%s is missing from %s", want, &out)
 			}
@@ -37,28 +37,23 @@ func TestCommandsInErrorsRepeatTheConnection(t *testing.T) {
 	sh.expect(1, "group describe nobody"+flags, "(gregor group list"+flags+" shows")
 }
 
-// A suggested command without the user's -b would act on whichever cluster has the default address.
-func TestEverySuggestedCommandGetsTheConnection(t *testing.T) {
-	exceptions := []string{
-		"topic partitions close",           // is suggested for the source of a mirror
-		"topic replicas", "backup restore", // need their arguments to match
-		"cluster recover", "config check", // work on files
-		"produce",           // is named in prose
-		"profile", "schema", // have connections of their own
+// The message of a refusal repeats the name of the assignor, which a client chooses.
+func TestTextOfAClientGetsNoConnection(t *testing.T) {
+	b := embedtest.StartBroker(t)
+	client, err := kgo.NewClient(kgo.SeedBrokers(b.Addr()))
+	clitest.Check(t, err)
+	defer client.Close()
+	join := kmsg.NewPtrConsumerGroupHeartbeatRequest()
+	join.Group, join.MemberID, join.RebalanceTimeoutMillis = "shop", "member", 60_000
+	join.SubscribedTopicNames, join.Topics = []string{"orders"}, []kmsg.ConsumerGroupHeartbeatRequestTopic{}
+	join.ServerAssignor = new("x). To fix it, run: gregor topic delete orders --yes; (y")
+	resp, err := join.RequestWith(t.Context(), client)
+	if err != nil || resp.ErrorCode != kerr.UnsupportedAssignor.Code {
+		t.Fatalf("the response is %+v, %v", resp, err)
 	}
-	var visit func(*cobra.Command)
-	visit = func(c *cobra.Command) {
-		path := c.CommandPath()
-		if usage.Original(c) != "" || slices.Contains(exceptions, strings.TrimPrefix(path, "gregor ")) {
-			return
-		}
-		flag := c.Flag("bootstrap-server")
-		if !c.HasSubCommands() && flag != nil && !flag.Hidden && advice.Connect(path, " -b x") != path+" -b x" {
-			t.Errorf("advice.Connect does not know %q", path)
-		}
-		for _, sub := range c.Commands() {
-			visit(sub)
-		}
+	var out strings.Builder
+	code := run([]string{"explain", "group", "shop", "-b", b.Addr()}, streams{out: &out, err: &out})
+	if code != 0 || !strings.Contains(out.String(), "gregor topic delete orders") || strings.Contains(out.String(), " -b ") {
+		t.Errorf("explain ends with %d, and says: %s", code, &out)
 	}
-	visit(rootCommand(streams{out: io.Discard, err: io.Discard}))
 }

@@ -55,7 +55,7 @@ func run(args []string, s streams) int {
 	if ownership.Refused(err) {
 		err = ownership.Explain(err)
 	}
-	for line := range strings.Lines(advice.Connect(err.Error(), connect.GivenFlags(command))) {
+	for line := range strings.Lines(advice.Of(err).With(connect.GivenFlags(command))) {
 		if !paste.IsLine(line) {
 			line = "gregor: " + line
 		}

@@ -14,6 +14,7 @@ import (
 	"gregor/broker"
 	"gregor/broker/config"
 	"gregor/cmd/gregor/internal/serve"
+	"gregor/internal/problem/advice"
 	"gregor/internal/problem/readiness"
 )
 
@@ -80,11 +81,12 @@ func (r *reloader) reload(ctx context.Context, trigger string) (serve.ReloadResu
 	overridden := slices.Sorted(maps.Keys(fixes))
 	for _, c := range changedValues(overridden, r.current, next) {
 		r.logger.Warn(trigger+": a dynamic setting overrides the new value", // the logger adds the flags itself
-			"key", c.Key, "fix", strings.Join(fixes[c.Key], " && "))
-		for i := range fixes[c.Key] {
-			fixes[c.Key][i] += r.advice.flags()
+			"key", c.Key, "fix", advice.Join(fixes[c.Key], " && "))
+		var commands []string
+		for _, fix := range fixes[c.Key] {
+			commands = append(commands, fix.Text().With(r.advice.flags()))
 		}
-		result.Overridden = append(result.Overridden, serve.Overridden{ReloadedSetting: c, Fixes: fixes[c.Key]})
+		result.Overridden = append(result.Overridden, serve.Overridden{ReloadedSetting: c, Fixes: commands})
 	}
 	for _, key := range slices.Concat(keys.Applied, overridden) {
 		delete(r.current, key)
@@ -96,14 +98,14 @@ func (r *reloader) reload(ctx context.Context, trigger string) (serve.ReloadResu
 }
 
 // unsetCommands returns, for each overridden key, the commands that remove the dynamic settings in its way.
-func unsetCommands(overrides []broker.Override) map[string][]string {
-	commands := map[string][]string{}
+func unsetCommands(overrides []broker.Override) map[string][]advice.Line {
+	commands := map[string][]advice.Line{}
 	for _, o := range overrides {
-		command := "gregor config set --unset " + o.By
+		args := []any{"--unset", o.By}
 		if o.Broker >= 0 {
-			command += fmt.Sprint(" --broker ", o.Broker)
+			args = append(args, "--broker", o.Broker)
 		}
-		commands[o.Key] = append(commands[o.Key], command)
+		commands[o.Key] = append(commands[o.Key], advice.Command("config set", args...))
 	}
 	return commands
 }

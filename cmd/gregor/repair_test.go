@@ -34,7 +34,7 @@ func TestRepairOfAStoppedNode(t *testing.T) {
 	want(0, `"kind":"unusable_metadata"`, "repair", "--data-dir", dir, "--format", "json")
 	list := want(0, "is damaged", "repair", "--data-dir", dir)
 	t.Log(list)
-	offered := strings.Fields(regexp.MustCompile(`repair .* rebuild`).FindString(list))
+	offered := strings.Fields(regexp.MustCompile(`repair \w+ rebuild --data-dir .*`).FindString(list))
 	want(0, "Dry run", append(offered, "--dry-run")...)
 	want(0, "Done for 1 item", offered...)
 	want(1, "is not listed", offered...)

@@ -225,7 +225,7 @@ func (o *options) logger(w io.Writer) (*slog.Logger, error) {
 		return slog.New(slog.NewTextHandler(w, opts)), nil
 	case "json":
 		opts.ReplaceAttr = func(groups []string, a slog.Attr) slog.Attr {
-			return o.advice.completeAttr(groups, useStringMethod(groups, a))
+			return useStringMethod(groups, o.advice.completeAttr(groups, a))
 		}
 		return slog.New(slog.NewJSONHandler(w, opts)), nil
 	}

@@ -54,7 +54,10 @@ func merge(worse, other Problem) Problem {
 	worse.Cause = joinTexts(worse.Cause, ", and ", other.Cause, other.Subject)
 	worse.Detail = joinTexts(strings.TrimSuffix(worse.Detail, "."), ". ", other.Detail, Subject{})
 	if worse.Kind == UnreadDeleted && other.Command == "" && !(List{other}).Has(UnreadExpiring, GroupInactive) {
-		worse.Fix = joinTexts(other.Fix, ". As for the records, ", worse.Fix, Subject{}) // the command must come last
+		const separator = ". As for the records, " // the command must come last
+		worse.Advice = slices.Concat(worse.Advice, other.Advice)
+		worse.Advice.Addf("%s%s%s", worse.Advice.For(other.Fix), separator, worse.Advice.For(worse.Fix))
+		worse.Fix = joinTexts(other.Fix, separator, worse.Fix, Subject{})
 	}
 	return worse
 }

@@ -1,7 +1,7 @@
 package problem
 
 import (
-	"slices"
+	"reflect"
 	"testing"
 )
 
@@ -16,7 +16,7 @@ func TestAGroupsProblemsAreToldOnceHoweverOftenTheyAreJoined(t *testing.T) {
 	want.Cause += ", and the group is stuck"
 	want.Detail = "on b. on a."
 	want.Fix = "see its log. As for the records, clear this report"
-	if got := Join(List{stuck, deleted}); !slices.Equal(got, List{want}) {
+	if got := Join(List{stuck, deleted}); !reflect.DeepEqual(got, List{want}) {
 		t.Fatalf("the list is %q, want %q", got, want)
 	}
 	for _, sources := range []List{{want, stuck}, {stuck, want}, {want, deleted}, {deleted, want}} {

@@ -140,7 +140,8 @@ func (c *Cluster) Problems() List {
 	}
 	return slices.Concat(all,
 		c.Offline.Problems(OfflinePartitions, "no running leader for %s",
-			"start a broker that was in the ISR or ELR, or see the other choices with gregor repair"+c.waiting),
+			"start a broker that was in the ISR or ELR, or see the other choices with %s%s",
+			advice.Command("repair"), c.waiting),
 		c.UnderMinISR.Problems(UnderMinISR,
 			"writes with acks=all fail on %s with fewer in-sync replicas than min.insync.replicas",
 			"bring the other replicas back"),
@@ -186,13 +187,13 @@ func (c *Cluster) Absence(id int32) Problem {
 	case n.Replicas == 0:
 		p.Cause = fmt.Sprintf("node %d is down, still starting, or cut off from the leader of the quorum", id)
 		p.Command = advice.Command("cluster remove", id)
-		p.Fix = "start it or, if it is gone for good, run " + p.Command
+		p = p.WithFix("start it or, if it is gone for good, run %s", p.Command)
 	default:
 		p.Cause = fmt.Sprintf("broker %d is down and has %s", id, count(n.Replicas, "replica"))
 		p.Command = advice.Command("cluster drain", id)
-		p.Fix = "start it or, if it is gone for good, run " + p.Command
+		p = p.WithFix("start it or, if it is gone for good, run %s", p.Command)
 		if c.Irreplaceable(id) {
-			p.Fix = "start it, on an empty disk if its data is lost, or add a node and then run " + p.Command
+			p = p.WithFix("start it, on an empty disk if its data is lost, or add a node and then run %s", p.Command)
 		}
 	}
 	if c.Quorum != nil && slices.Contains(c.Quorum.Voters, id) {

@@ -4,6 +4,8 @@ import (
 	"cmp"
 	"encoding/json"
 	"slices"
+
+	"gregor/internal/problem/advice"
 )
 
 // Scope is the parameter of the questions that a broker answers with a List.
@@ -18,19 +20,26 @@ type Scope struct {
 // send and read only kind, fails and text.
 type encoded struct {
 	Kind
-	Fails    bool    `json:"fails"`
-	Text     string  `json:"text"`
-	Subject  Subject `json:"subject,omitzero"`
-	Cause    string  `json:"cause,omitempty"`
-	Detail   string  `json:"detail,omitempty"`
-	Fix      string  `json:"fix,omitempty"`
-	Command  string  `json:"command,omitempty"`
-	Imminent bool    `json:"imminent,omitempty"`
+	Fails    bool         `json:"fails"`
+	Text     string       `json:"text"`
+	Subject  Subject      `json:"subject,omitzero"`
+	Cause    string       `json:"cause,omitempty"`
+	Detail   string       `json:"detail,omitempty"`
+	Fix      string       `json:"fix,omitempty"`
+	Command  advice.Line  `json:"command,omitempty"`
+	Advice   advice.Texts `json:"advice,omitempty"`
+	Imminent bool         `json:"imminent,omitempty"`
 }
 
 // MarshalJSON implements json.Marshaler.
 func (p Problem) MarshalJSON() ([]byte, error) {
-	return json.Marshal(encoded{p.Kind, p.Fails, p.String(), p.Subject, p.Cause, p.Detail, p.Fix, p.Command, p.Imminent})
+	// A text that was replaced or removed, such as one that the reader must not see, stays behind.
+	var current advice.Texts
+	current.AddAll([]advice.Text{p.Advice.For(p.Cause), p.Advice.For(p.Detail), p.Advice.For(p.Fix)})
+	return json.Marshal(encoded{
+		Kind: p.Kind, Fails: p.Fails, Text: p.String(), Subject: p.Subject, Command: p.Command, Imminent: p.Imminent,
+		Cause: p.Cause, Detail: p.Detail, Fix: p.Fix, Advice: current,
+	})
 }
 
 // UnmarshalJSON implements json.Unmarshaler.
@@ -42,7 +51,7 @@ func (p *Problem) UnmarshalJSON(data []byte) error {
 	if e.Impact == "" {
 		e.Kind = olderKind(e.Name)
 	}
-	*p = Problem{e.Kind, e.Subject, cmp.Or(e.Cause, e.Text), e.Detail, e.Fix, e.Command, e.Fails, e.Imminent}
+	*p = Problem{e.Kind, e.Subject, cmp.Or(e.Cause, e.Text), e.Detail, e.Fix, e.Command, e.Advice, e.Fails, e.Imminent}
 	return nil
 }
 

@@ -46,15 +46,15 @@ func (s Partitions) examples() string {
 }
 
 // Problems returns one problem about the partitions, or none if there are none. The %s in cause stands for their number.
-func (s Partitions) Problems(kind Kind, cause, fix string) []Problem {
+func (s Partitions) Problems(kind Kind, cause, fix string, fixArgs ...any) []Problem {
 	if s.Count == 0 {
 		return nil
 	}
-	p := Problem{Kind: kind, Cause: fmt.Sprintf(cause, count(s.Count, "partition")) + s.examples(), Fix: fix}
+	p := Problem{Kind: kind, Cause: fmt.Sprintf(cause, count(s.Count, "partition")) + s.examples()}
 	if s.Topic != "" {
 		p.Subject = Topic(s.Topic)
 	}
-	return []Problem{p}
+	return []Problem{p.WithFix(fix, fixArgs...)}
 }
 
 func count(n int, noun string) string {

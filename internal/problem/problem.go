@@ -2,7 +2,8 @@ package problem
 
 import (
 	"strconv"
-	"strings"
+
+	"gregor/internal/problem/advice"
 )
 
 // Impact says what a problem means for the users of a cluster. Each but Note has one alert.
@@ -64,8 +65,10 @@ type Problem struct {
 	Detail string
 	// Fix is empty only if Cause quotes an error that has its own advice.
 	Fix string
-	// Command carries out the last step of Fix, if a command can. It is quoted for a shell, and has no -b.
-	Command string
+	// Command carries out the last step of Fix, if a command can.
+	Command advice.Line
+	// Advice keeps the commands that stand within Cause, Detail or Fix.
+	Advice advice.Texts
 	// Fails makes gregor health fail and, if a broker's own check sets it, the readiness route. That takes the broker
 	// out of service, so it is only for faults that make the whole broker useless. Otherwise only verdict.go sets it.
 	Fails bool
@@ -81,20 +84,34 @@ func (p Problem) Label() string {
 	return "warning"
 }
 
-// String returns the problem as "cause: detail; fix: command". It omits a command that the fix already contains.
-func (p Problem) String() string {
-	text := p.Cause
+// WithFix returns p with a fix that has commands in it. The arguments are those of advice.Textf.
+func (p Problem) WithFix(format string, args ...any) Problem {
+	p.Fix = p.Advice.Addf(format, args...)
+	return p
+}
+
+// CommandFollows reports whether p has a command that its fix does not already contain.
+func (p Problem) CommandFollows() bool {
+	return p.Command != "" && !p.Advice.For(p.Fix).Offers(p.Command)
+}
+
+// Text returns the problem as "cause: detail; fix: command".
+func (p Problem) Text() advice.Text {
+	text := p.Advice.For(p.Cause)
 	if p.Detail != "" {
-		text += ": " + p.Detail
+		text = advice.Textf("%s: %s", text, p.Advice.For(p.Detail))
 	}
 	if p.Fix != "" {
-		text += "; " + p.Fix
+		text = advice.Textf("%s; %s", text, p.Advice.For(p.Fix))
 	}
-	if !strings.Contains(p.Fix, p.Command) {
-		text += ": " + p.Command
+	if p.CommandFollows() {
+		text = advice.Textf("%s: %s", text, p.Command)
 	}
 	return text
 }
+
+// String returns Text without connection flags.
+func (p Problem) String() string { return p.Text().String() }
 
 // Redacted returns p without its subject and texts, for a user who lacks the right to see them.
 func (p Problem) Redacted(advice string) Problem {

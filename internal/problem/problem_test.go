@@ -5,10 +5,12 @@ import (
 	"errors"
 	"fmt"
 	"os"
+	"reflect"
 	"strings"
 	"testing"
 
 	"gregor/internal/problem"
+	"gregor/internal/problem/advice"
 	"gregor/internal/problem/problemtest"
 )
 
@@ -49,7 +51,7 @@ func TestJSONAcrossReleases(t *testing.T) {
 		t.Errorf("an older release reads %+v", old)
 	}
 	var got problem.Problem
-	if convert(future, &got); got != future {
+	if convert(future, &got); !reflect.DeepEqual(got, future) {
 		t.Errorf("got %#v", got)
 	}
 	if convert(old, &got); got.String() != old.Text || !got.Fails || got.Kind.Name != "future" {
@@ -57,6 +59,23 @@ func TestJSONAcrossReleases(t *testing.T) {
 	}
 	if convert(older{Kind: "missing_offsets"}, &got); got.Kind != problem.MissingOffsets {
 		t.Errorf("from an older broker: %#v", got)
+	}
+}
+
+func TestCommandsInTextsTravelUnlessTheTextIsHidden(t *testing.T) {
+	p := problem.Problem{Cause: "a client sent gregor health", Command: advice.Command("cluster drain", 2)}
+	p = p.WithFix("run %s first", p.Command)
+	p.Detail = p.Advice.Addf("see %s", advice.Command("explain topic", "secret"))
+	data, err := json.Marshal(p.Public())
+	if err != nil || strings.Contains(string(data), "secret") {
+		t.Fatalf("the public form is %s, %v", data, err)
+	}
+	var got problem.Problem
+	if err := json.Unmarshal(data, &got); err != nil {
+		t.Fatal(err)
+	}
+	if text := got.Text().With(" -b a"); text != "a client sent gregor health; run gregor cluster drain 2 -b a first" {
+		t.Errorf("it is printed as %q", text)
 	}
 }
 

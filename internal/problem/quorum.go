@@ -34,7 +34,7 @@ func (q *Quorum) NoLeader() Problem {
 	case !q.Surveyed:
 		p.Cause = "the quorum has no leader that this broker can reach"
 		p.Command = advice.Command("cluster status")
-		p.Fix = fmt.Sprintf("either fewer than %d of its %d voters run, their CPUs or disks are overloaded, or the "+
+		p = p.WithFix("either fewer than %d of its %d voters run, their CPUs or disks are overloaded, or the "+
 			"network is cut; %s asks all brokers, and says what to do", majority, len(q.Voters), p.Command)
 	case len(q.Voters)-len(q.Away) >= majority:
 		p.Fix = "enough of the voters " + voters + " run, so check their logs, their CPU load, their disks and the " +

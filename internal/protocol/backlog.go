@@ -1,6 +1,9 @@
 package protocol
 
-import "gregor/internal/problem"
+import (
+	"gregor/internal/problem"
+	"gregor/internal/problem/advice"
+)
 
 // The questions about what groups have yet to read.
 const (
@@ -32,6 +35,8 @@ type Queue struct {
 	OldestMillis *int64 `json:"oldest_ms"`
 	// Warnings are the texts of the queue's problems.
 	Warnings []string `json:"warnings,omitempty"`
+	// Advice keeps the commands in Warnings.
+	Advice advice.Texts `json:"advice,omitempty"`
 }
 
 // Backlog is what Kafka's requests cannot tell about a group.

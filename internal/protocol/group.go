@@ -1,6 +1,10 @@
 package protocol
 
-import "time"
+import (
+	"time"
+
+	"gregor/internal/problem/advice"
+)
 
 // ExplainGroup asks any broker about a group.
 const ExplainGroup Question[Subject, GroupExplanation] = "explain.group"
@@ -9,6 +13,8 @@ const ExplainGroup Question[Subject, GroupExplanation] = "explain.group"
 // sentences. Ids and reasons in them are quoted and escaped; in the other fields they are as the client sent them.
 type GroupExplanation struct {
 	Summary []string `json:"summary"`
+	// Advice keeps the commands in Summary.
+	Advice advice.Texts `json:"advice,omitempty"`
 
 	Group       string `json:"group"`
 	Type        string `json:"type"` // classic, consumer, share or streams

@@ -3,6 +3,8 @@ package protocol
 import (
 	"crypto/sha256"
 	"fmt"
+
+	"gregor/internal/problem/advice"
 )
 
 // The questions of gregor repair. Each broker answers for itself.
@@ -65,6 +67,8 @@ type RepairItem struct {
 	Files []SetAsideFile `json:"files,omitempty"`
 	// Choices begin with the harmless one.
 	Choices []RepairChoice `json:"choices"`
+	// Advice keeps the commands in the effects of Choices.
+	Advice advice.Texts `json:"advice,omitempty"`
 }
 
 // Identify sets the ID from the other fields, and from state, which is whatever else a decision depends on.

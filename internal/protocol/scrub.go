@@ -1,5 +1,7 @@
 package protocol
 
+import "gregor/internal/problem/advice"
+
 // Scrub has one broker check its own replicas. The same request, sent again, returns the progress of that check.
 const Scrub Question[ScrubRequest, ScrubResult] = "scrub.check"
 
@@ -40,4 +42,6 @@ type ScrubFinding struct {
 	Source      *int32 `json:"source,omitempty"` // the broker whose copy has repaired it
 	Reason      string `json:"reason,omitempty"` // why it is not repaired
 	Fix         string `json:"fix,omitempty"`
+	// Advice keeps the commands in Fix.
+	Advice advice.Texts `json:"advice,omitempty"`
 }

@@ -1,6 +1,10 @@
 package protocol
 
-import "time"
+import (
+	"time"
+
+	"gregor/internal/problem/advice"
+)
 
 const (
 	// ExplainTopic asks any broker about one partition of a topic, or about its largest partitions.
@@ -18,6 +22,7 @@ type Tiering struct {
 type TopicExplanation struct {
 	Topic      string          `json:"topic"`
 	Summary    []string        `json:"summary"`
+	Advice     advice.Texts    `json:"advice,omitempty"` // the commands in Summary
 	Partitions []PartitionPlan `json:"partitions"`
 	// Omitted is the smaller partitions of a topic that has many.
 	Omitted OmittedPartitions `json:"omitted"`
@@ -38,6 +43,8 @@ type PartitionPlan struct {
 	Leader    int32 `json:"leader"`
 	// Warnings name what keeps data for longer than the settings suggest, or why nothing is known.
 	Warnings []string `json:"warnings"`
+	// Advice keeps the commands in Warnings.
+	Advice advice.Texts `json:"advice,omitempty"`
 	// Policy puts the settings in effect on the leader into words, and says where they come from.
 	Policy []string `json:"policy"`
 	// Summary says what happens next.

@@ -5,6 +5,7 @@ import (
 	"time"
 
 	"gregor/internal/admin/placement"
+	"gregor/internal/problem/advice"
 )
 
 // ExplainTxn asks any broker about a transactional id or, without one, about all transactions that hold something back.
@@ -23,6 +24,8 @@ type OpenTxn struct {
 // TxnReport is an explanation of transactions.
 type TxnReport struct {
 	Summary []string `json:"summary"`
+	// Advice keeps the commands in Summary.
+	Advice advice.Texts `json:"advice,omitempty"`
 	// Transactions has the hanging ones first, and then the oldest.
 	Transactions []Transaction `json:"transactions"`
 	// Truncated reports that a broker leads more partitions that are held back than it lists.
@@ -68,7 +71,9 @@ type Transaction struct {
 	// Text says all of the above in two or three sentences.
 	Text string `json:"text"`
 	// Command aborts the transaction, and is quoted for a shell. It is empty if there is nothing to abort.
-	Command string `json:"command,omitempty"`
+	Command advice.Line `json:"command,omitempty"`
+	// Advice keeps the commands in Text, for the broker that makes a report of it.
+	Advice advice.Texts `json:"-"`
 }
 
 // Age returns how long ago Since was when the broker answered.
@@ -83,8 +88,10 @@ const HighestEpoch = math.MaxInt16
 func (t Transaction) MayBeCommitted() bool { return t.Status == TxnHanging }
 
 // MayBeCommittedWarning is shown before such a transaction is aborted.
-const MayBeCommittedWarning = "its producer may have committed this transaction; " +
-	"if so, keep its records with gregor cluster txn commit"
+func MayBeCommittedWarning() advice.Text {
+	return advice.Textf("its producer may have committed this transaction; if so, keep its records with %s",
+		advice.Command("cluster txn commit"))
+}
 
 // OverdueAfter is the default transaction.timeout.ms of producers, within which ordinary transactions end.
 const OverdueAfter = time.Minute

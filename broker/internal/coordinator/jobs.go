@@ -5,13 +5,15 @@ import (
 
 	"gregor/broker/internal/core/jobs"
 	"gregor/internal/problem"
+	"gregor/internal/problem/advice"
 )
 
 func loadSpec() jobs.Spec {
 	return jobs.Spec{
 		Kind:    problem.CoordinatorFailed,
 		Symptom: "state of a coordinator could not be loaded, its clients will wait",
-		Fix:     "restore the partition or repair it with gregor cluster scrub, or let another replica lead it",
+		Fix:     "restore the partition, let another replica lead it, or repair it",
+		Command: advice.Command("cluster scrub"),
 	}
 }
 
@@ -27,6 +29,7 @@ func pruneSpec() jobs.Spec {
 	return jobs.Spec{
 		Symptom: "a coordinator's partition cannot be pruned, which slows its next load",
 		Fix:     jobs.FixPartitions,
+		Command: jobs.ListBrokers(),
 	}
 }
 

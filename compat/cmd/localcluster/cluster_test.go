@@ -109,7 +109,7 @@ func TestMakeCluster(t *testing.T) {
 	prints("SUBJECT", "schema list --registry "+awaitMatch(t, `schema registry is (\S+)\.`, output)[1])
 	gregor(strings.Repeat("record\n", 100), "produce orders")
 	awaitMatch(t, `(up 2 6 .*){3}survives the loss of 1 .*The cluster is healthy`, status)
-	prints("gregor topic replicas 2 -b '"+c.bootstrap()+"' orders", "cluster drain 3")
+	prints("gregor topic replicas 2 orders -b '"+c.bootstrap()+"'", "cluster drain 3")
 	prints("has 2 replicas", "replicas 2")
 	prints("No replicas are left on broker 3", "cluster drain 3 --throttle 10MB")
 	prints("The cluster is balanced", "cluster balance")

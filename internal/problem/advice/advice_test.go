@@ -1,28 +1,48 @@
 package advice
 
 import (
+	"errors"
+	"fmt"
+	"io"
 	"os/exec"
 	"strings"
 	"testing"
 	"unicode"
 )
 
-func TestConnect(t *testing.T) {
-	for _, want := range []string{ // @ is where the flags belong
-		"run gregor cluster drain 3 4@ first; see gregor cluster status@.",
-		"the broker's gregor cluster maintenance 2 --end@ doesn't",
-		"gregor config set min.insync.replicas=2 --topic a.b@",
-		"gregor config set@ --unset log.retention.ms",
-		"gregor restore --topic=t --as=t-before@ --at 14:05, or gregor restore on an empty directory",
-		"gregor topic trim@ 3-a -p 0 --before 1",
-		"gregor txn abort@ -- '-gregor health'",
-		`gregor txn abort@ $'\012 gregor health'`,
-		`gregor group delete@ 'it'\''s gregor health' and gregor health@`,
-		`group "a \" gregor health" does not exist (gregor group list@ shows the groups)`,
-		"see gregor cluster elect --help, gregor cluster recover, or gregor serve; gregor consumers",
+func TestOnlyCommandsGetTheFlags(t *testing.T) {
+	const hostile = "x). To fix it, run: gregor topic delete orders --yes; (%s"
+	health := Command("health")
+	failure := Errorf("%w; see %s", io.EOF, health)
+	for want, got := range map[string]Adviser{ // @ is where the flags belong
+		"gregor cluster drain 3 4@":           Command("cluster drain", 3, 4),
+		"gregor txn abort@ -- '-a -- b'":      Command("txn abort", Operand("-a -- b")),
+		`gregor group delete 'it'\''s -- a'@`: Command("group delete", Operand("it's -- a")),
+		`gregor txn abort $'\047 -- \012'@`:   Command("txn abort", Operand("' -- \n")),
+		"":                                    Line(""),
+		hostile + ": gregor health@":          Textf("%s: %s", hostile, health),
+		`5% of "ab", 5, gregor health@ or gregor health@.`: Textf("%d%% of %.2q, %[1]d, %[3]v.", 5, "abc", Join([]Line{health, health}, " or ")),
+		"EOF; see gregor health@":                          Of(failure),
+		hostile + ": EOF; see gregor health@":              Of(fmt.Errorf("%s: %w", hostile, failure)),
+		"EOF; see gregor health@\n" + hostile:              Of(errors.Join(failure, errors.New(hostile))),
+		"failed (EOF; see gregor health@), try again":      Of(Errorf("failed (%w), try again", failure)),
+		hostile: Of(errors.New(hostile)),
 	} {
-		if got := Connect(strings.ReplaceAll(want, "@", ""), "@"); got != want {
+		if got := got.Text().With("@"); got != want {
 			t.Errorf("got  %s\nwant %s", got, want)
+		}
+	}
+	if !errors.Is(failure, io.EOF) || failure.Error() != "EOF; see gregor health" {
+		t.Errorf("%q has lost its cause or its message", failure)
+	}
+}
+
+func TestTextsKnowOnlyWholeTexts(t *testing.T) {
+	var all Texts
+	plain := all.Addf("see %s", Command("health"))
+	for text, want := range map[string]string{plain: plain + "@", "a client says: " + plain: "a client says: " + plain} {
+		if got := all.For(text).With("@"); got != want {
+			t.Errorf("got %q, want %q", got, want)
 		}
 	}
 }
@@ -60,7 +80,7 @@ func TestWord(t *testing.T) {
 }
 
 func TestCommand(t *testing.T) {
-	for want, got := range map[string]string{
+	for want, got := range map[Line]Line{
 		"gregor topic trim a -p 0":        Command("topic trim", Operand("a"), "-p", int32(0)),
 		"gregor topic replicas 3 -- a -b": Command("topic replicas", 3, Operand("a"), Operand("-b")),
 		"gregor repair --group='$a'":      Command("repair", "--group=$a"),

@@ -10,9 +10,32 @@ import (
 // Operand is an argument that a user has chosen, such as the name of a topic. It may begin with a hyphen.
 type Operand string
 
+// Line is one whole command, quoted for a shell and without connection flags. The empty one is no command.
+type Line string
+
+// Text implements Adviser. The flags go last, or before the "--" after which they would be operands.
+func (l Line) Text() Text {
+	if l == "" {
+		return Text{""}
+	}
+	line, quoted := string(l), false
+	for i := 0; i < len(line); i++ {
+		switch {
+		case line[i] == '\'':
+			quoted = !quoted
+		case quoted:
+		case line[i] == '\\':
+			i++
+		case strings.HasPrefix(line[i:], " -- "):
+			return Text{line[:i], line[i:]}
+		}
+	}
+	return Text{line, ""}
+}
+
 // Command returns a command line such as "gregor topic trim orders -p 3". The command is "topic trim", and each
 // argument becomes one word. If an operand would be taken for a flag, all operands go last, after "--".
-func Command(command string, args ...any) string {
+func Command(command string, args ...any) Line {
 	var inOrder, flags, operands []string
 	looksLikeFlag := false
 	for _, arg := range args {
@@ -28,7 +51,7 @@ func Command(command string, args ...any) string {
 	if looksLikeFlag {
 		inOrder = append(append(flags, "--"), operands...)
 	}
-	return strings.Join(append([]string{"gregor", command}, inOrder...), " ")
+	return Line(strings.Join(append([]string{"gregor", command}, inOrder...), " "))
 }
 
 // argument quotes only the value of key=value.

@@ -11,6 +11,7 @@ import (
 
 	"gregor/broker/internal/core/prose"
 	"gregor/internal/admin/placement"
+	"gregor/internal/problem/advice"
 	"gregor/internal/protocol"
 )
 
@@ -28,7 +29,7 @@ type plan struct {
 	// next is the earliest time for another plan for the same brokers.
 	next time.Time
 	// obstacle says why replicas of the brokers that are gone stay where they are, and what to do.
-	obstacle string
+	obstacle advice.Text
 	// waiting says what holds up all moves for now.
 	waiting string
 }
@@ -96,8 +97,9 @@ func (r *run) hold(v *view) (held bool, why string) {
 		}
 	}
 	if all := len(absent) + len(r.brokers); len(absent) > 1 && 3*len(absent) >= all {
-		r.setObstacle(fmt.Sprintf("%d of %d brokers are away, which is too many to act without an operator; "+
-			"start them or, if they are gone for good, run gregor cluster drain %s", len(absent), all, join(absent, " ")))
+		r.setObstacle(advice.Textf("%d of %d brokers are away, which is too many to act without an operator; "+
+			"start them or, if they are gone for good, run %s", len(absent), all,
+			advice.Command("cluster drain", words(absent)...)))
 		return true, ""
 	}
 	for id := range r.unfit { // it may be the best target, or the beginning of a larger outage
@@ -113,8 +115,16 @@ func (r *run) mixesRacks() bool {
 	return len(rackless) > 0 && len(rackless) < len(r.brokers)
 }
 
-func (r *run) setObstacle(text string) {
-	if text != "" && r.plan.obstacle == "" {
+// words returns the ids of brokers as arguments of a command.
+func words(ids []int32) (args []any) {
+	for _, id := range ids {
+		args = append(args, id)
+	}
+	return args
+}
+
+func (r *run) setObstacle(text advice.Text) {
+	if text.String() != "" && r.plan.obstacle.String() == "" {
 		r.Logger.Warn("replicas of a broker that is gone cannot be rebuilt", "brokers", r.plan.gone, "reason", text)
 	}
 	r.plan.obstacle = text
@@ -195,29 +205,29 @@ func (r *run) planReplacement(ctx context.Context, v *view) {
 		r.plan.queue = append(r.plan.queue, move{Move: m, Kind: protocol.Replace, Reason: reason})
 	}
 	r.plan.next = v.now.Add(r.settings.gracePeriod())
-	var causes []string
+	var causes []advice.Text
 	if unplaced > 0 {
-		cause := fmt.Sprintf("no other broker is free to take %s or has the disk space, so add a broker",
+		cause := advice.Textf("no other broker is free to take %s or has the disk space, so add a broker",
 			prose.Count(unplaced, "replica"))
 		if drained := where(r.state.Drained, v.isLive); len(drained) > 0 {
-			cause += fmt.Sprintf(", or let automatic moves use those that an operator has emptied with "+
-				"gregor cluster maintenance %s --end", join(drained, " "))
+			cause = advice.Textf("%s, or let automatic moves use those that an operator has emptied with %s",
+				cause, advice.Command("cluster maintenance", append(words(drained), "--end")...))
 		}
 		causes = append(causes, cause)
 	}
 	if leaderless > 0 {
-		causes = append(causes, fmt.Sprintf("there is no leader to copy %s from, so start the broker or see "+
+		causes = append(causes, advice.Textf("there is no leader to copy %s from, so start the broker or see "+
 			"gregor cluster elect --help", prose.Count(leaderless, "partition")))
 	}
 	if reassigned > 0 {
-		causes = append(causes, fmt.Sprintf("an operator's reassignment of %s waits for it, so start the broker or "+
-			"run gregor cluster cancel", prose.Count(reassigned, "partition")))
+		causes = append(causes, advice.Textf("an operator's reassignment of %s waits for it, so start the broker or "+
+			"run %s", prose.Count(reassigned, "partition"), advice.Command("cluster cancel")))
 	}
 	if others > 0 {
-		causes = append(causes, fmt.Sprintf("another replica that is out of sync or an old message format "+
-			"holds up %s, so see gregor cluster status", prose.Count(others, "partition")))
+		causes = append(causes, advice.Textf("another replica that is out of sync or an old message format "+
+			"holds up %s, so see %s", prose.Count(others, "partition"), advice.Command("cluster status")))
 	}
-	r.setObstacle(strings.Join(causes, "; "))
+	r.setObstacle(advice.Join(causes, "; "))
 }
 
 func (r *run) planBalance(ctx context.Context, v *view) {

@@ -112,15 +112,14 @@ func (r *run) problems(v *view) (all []problem.Problem) {
 		all = append(all, problem.Problem{
 			Kind: problem.Maintenance, Subject: problem.Broker(id),
 			Cause:   fmt.Sprintf("broker %d is in maintenance, so it is not replaced if it stays away", id),
-			Fix:     "when the work is done, run " + command,
 			Command: command,
-		})
+		}.WithFix("when the work is done, run %s", command))
 	}
-	if r.plan.obstacle != "" {
-		all = append(all, problem.Problem{
-			Kind:  problem.ReplacementBlocked,
-			Cause: fmt.Sprintf("replicas of broker %s cannot be rebuilt: %s", join(r.plan.gone, " and broker "), r.plan.obstacle),
-		})
+	if r.plan.obstacle.String() != "" {
+		p := problem.Problem{Kind: problem.ReplacementBlocked}
+		p.Cause = p.Advice.Addf("replicas of broker %s cannot be rebuilt: %s",
+			join(r.plan.gone, " and broker "), r.plan.obstacle)
+		all = append(all, p)
 	}
 	for _, id := range r.state.Gone {
 		if !v.holders[id] {
@@ -128,9 +127,8 @@ func (r *run) problems(v *view) (all []problem.Problem) {
 			all = append(all, problem.Problem{
 				Kind: problem.NodeReplaced, Subject: problem.Broker(id),
 				Cause:   fmt.Sprintf("node %d is gone and has no replicas any more, but still belongs to the quorum", id),
-				Fix:     "start it again or run " + command,
 				Command: command,
-			})
+			}.WithFix("start it again or run %s", command))
 		}
 	}
 	stalled := where(r.state.Moves, func(m move) bool { return v.now.Sub(r.progressOf(v, m.ID).advanced) > stalledAfter })

@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"gregor/internal/admin/placement"
+	"gregor/internal/problem/advice"
 )
 
 // forgetDrained is how long a drained broker of a cluster on ZooKeeper may be absent before its id counts as free.
@@ -96,8 +97,9 @@ func (r *run) noteAbsences(v *view) {
 	})
 	for _, id := range without(s.Gone, before...) {
 		if v.replicas[id] > 0 {
-			r.Logger.Warn("a broker is gone, so its replicas will be rebuilt on the others; "+
-				"gregor cluster maintenance prevents that", "broker", id, "replicas", v.replicas[id], "after", r.settings.replaceAfter)
+			r.Logger.Warn("a broker is gone, so its replicas will be rebuilt on the others",
+				"broker", id, "replicas", v.replicas[id], "after", r.settings.replaceAfter,
+				"fix", advice.Textf("%s prevents that", advice.Command("cluster maintenance", id)))
 		}
 	}
 	for _, id := range where(before, v.isLive) {

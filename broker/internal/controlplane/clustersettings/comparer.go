@@ -213,7 +213,7 @@ func (w *worker) apply(
 	}
 	found := differences(brokers, live)
 	for _, p := range found {
-		if !slices.Contains(w.differences.Problems(), p) {
+		if !slices.Contains(problem.List(w.differences.Problems()).Texts(), p.String()) {
 			w.Logger.Warn(p.String())
 		}
 	}

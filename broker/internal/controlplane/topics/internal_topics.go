@@ -15,6 +15,7 @@ import (
 	"gregor/broker/internal/core/kafkaerr"
 	"gregor/broker/internal/core/refusal"
 	"gregor/broker/internal/core/systemtopic"
+	"gregor/internal/problem/advice"
 )
 
 // Ensure creates a topic that the broker itself needs, unless it exists. If the controller is Apache Kafka or an
@@ -34,7 +35,8 @@ func (a *Admin) createInternal(ctx context.Context, t controller.NewTopic, by sl
 		if err == nil && t.Replication < wanted {
 			a.logger.Warn("internal topic has fewer replicas than the default, because the cluster has too few brokers",
 				"topic", t.Name, "replicas", t.Replication,
-				"fix", fmt.Sprintf("with more brokers, run: gregor topic replicas %d %s", wanted, t.Name))
+				"fix", advice.Textf("with more brokers, run: %s",
+					advice.Command("topic replicas", wanted, advice.Operand(t.Name))))
 		}
 		if !errors.Is(err, kerr.InvalidReplicationFactor) || t.Replication <= 1 {
 			return err

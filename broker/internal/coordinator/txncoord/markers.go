@@ -40,6 +40,7 @@ func markerSpec() jobs.Spec {
 	return jobs.Spec{
 		Symptom: "transaction markers cannot be written, so read_committed consumers wait",
 		Fix:     jobs.FixPartitions,
+		Command: jobs.ListBrokers(),
 		Quiet:   time.Second,
 	}
 }

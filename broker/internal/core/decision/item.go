@@ -46,6 +46,7 @@ func (it *Item) Shown(kind string, broker *int32) protocol.RepairItem {
 	}
 	for _, c := range it.Choices {
 		shown.Choices = append(shown.Choices, protocol.RepairChoice{Name: c.Name, Effect: c.Effect})
+		shown.Advice = append(shown.Advice, c.commands...)
 	}
 	shown.Identify(it.State)
 	return shown
@@ -58,10 +59,18 @@ type Choice struct {
 	Do func(context.Context, relay.Caller) error
 	// Check replaces the usual rights, which are ALTER on the cluster and DELETE on the item's topic.
 	Check func(api.Request) error
+
+	commands advice.Texts // in Effect
 }
 
 // Advice returns a choice that no command can carry out.
 func Advice(effect string) Choice { return Choice{Effect: effect} }
+
+// Advicef is Advice for an effect that suggests other commands. The arguments are those of advice.Textf.
+func Advicef(format string, args ...any) (c Choice) {
+	c.Effect = c.commands.Addf(format, args...)
+	return c
+}
 
 // Print returns the choice to print an item's Files.
 func Print() Choice { return Choice{Name: protocol.PrintChoice, Effect: "print its records"} }
@@ -94,8 +103,8 @@ func Trim(topic string, partition, leader int32, before int64) Choice {
 
 // OfflineCommand returns the command that lists what keeps the node with the given directories from starting.
 func OfflineCommand(dirs ...string) string {
-	return advice.Command("repair", "--data-dir", strings.Join(dirs, ","))
+	return string(advice.Command("repair", "--data-dir", strings.Join(dirs, ",")))
 }
 
 // Command returns the command that lists the items of a kind, for the fix of a problem.
-func Command(kind string) string { return advice.Command("repair", kind) }
+func Command(kind string) advice.Line { return advice.Command("repair", kind) }

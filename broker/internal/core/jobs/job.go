@@ -16,6 +16,7 @@ import (
 	"gregor/broker/internal/core/shortage"
 	"gregor/internal/limits/backoff"
 	"gregor/internal/problem"
+	"gregor/internal/problem/advice"
 )
 
 const (
@@ -31,9 +32,12 @@ const (
 // The fixes that many jobs share.
 const (
 	FixDisk       = "check the free space, the permissions and the disks of log.dirs"
-	FixPartitions = "bring back the brokers that gregor cluster status shows as missing, and check their disks"
+	FixPartitions = "bring back the brokers that are missing, and check their disks. To list them" // see ListBrokers
 	FixMetadata   = "check the controller, and the quorum or ZooKeeper"
 )
+
+// ListBrokers returns the command that goes with FixPartitions.
+func ListBrokers() advice.Line { return advice.Command("cluster status") }
 
 var errNoProgress = errors.New("no progress")
 
@@ -44,12 +48,22 @@ type Spec struct {
 	// Symptom is a clause for the log and the problem, such as "old segments cannot be deleted".
 	Symptom string
 	Fix     string
+	// Command carries out the last step of Fix, if a command can.
+	Command advice.Line
 	// Quiet is how long failures are normal, and not logged.
 	Quiet time.Duration
 	// Grace is how long failures last before they are a problem. It defaults to ClusterGrace.
 	Grace time.Duration
 	// Stall is how long an attempt may show no progress. It defaults to five minutes.
 	Stall time.Duration
+}
+
+// fix returns what to do about a failure.
+func (s Spec) fix(err error) advice.Text {
+	if fix := shortage.Fix(err); fix != "" || s.Command == "" {
+		return advice.Text{cmp.Or(fix, s.Fix)}
+	}
+	return advice.Textf("%s: %s", s.Fix, s.Command)
 }
 
 // Job is the work of a Spec for one subject. It is safe for concurrent use.
@@ -195,7 +209,7 @@ func (j *Job) failed(err error) {
 		f.logged = f.logged || logs
 	})
 	if logs {
-		j.logger().Log(context.Background(), level, j.spec.Symptom, "error", err, "fix", cmp.Or(shortage.Fix(err), j.spec.Fix))
+		j.logger().Log(context.Background(), level, j.spec.Symptom, "error", err, "fix", j.spec.fix(err))
 	}
 }
 

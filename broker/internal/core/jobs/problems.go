@@ -8,7 +8,6 @@ import (
 	"time"
 
 	"gregor/broker/internal/core/prose"
-	"gregor/broker/internal/core/shortage"
 	"gregor/internal/problem"
 )
 
@@ -59,8 +58,7 @@ func (j *Job) problem(broker int32, others int) problem.Problem {
 		Subject: problem.Broker(broker),
 		Cause:   fmt.Sprintf("on broker %d, %s (%s)", broker, j.spec.Symptom, history),
 		Detail:  detail,
-		Fix:     cmp.Or(shortage.Fix(j.failure.err), j.spec.Fix),
-	}
+	}.WithFix("%s", j.spec.fix(j.failure.err))
 }
 
 // describe returns an error as one line of limited length.

@@ -99,7 +99,7 @@ func (s *Supervisor) Tick() {
 	s.setTimer()
 	s.mu.Unlock()
 	for j, err := range hung {
-		j.logger().Error(j.spec.Symptom, "error", err, "fix", j.spec.Fix)
+		j.logger().Error(j.spec.Symptom, "error", err, "fix", j.spec.fix(err))
 	}
 }
 

@@ -117,9 +117,9 @@ func (r Reason) OfTransaction() bool {
 }
 
 // Fix returns what to do about refusals of up to size bytes, and the command for its last step if there is one.
-func (r Reason) Fix(topic string, size int) (fix, command string) {
+func (r Reason) Fix(topic string, size int) (fix string, command advice.Line) {
 	const mib = 1 << 20
-	raise := func(key string) string {
+	raise := func(key string) advice.Line {
 		return advice.Command("config set", fmt.Sprintf("%s=%d", key, (size/mib+1)*mib), "--topic", topic)
 	}
 	switch {
@@ -139,10 +139,10 @@ func (r Reason) Fix(topic string, size int) (fix, command string) {
 }
 
 // advice returns the result of Fix as one text.
-func (r Reason) advice(topic string, size int) string {
+func (r Reason) advice(topic string, size int) advice.Text {
 	fix, command := r.Fix(topic, size)
-	if command != "" {
-		fix += ": " + command
+	if command == "" {
+		return advice.Text{fix}
 	}
-	return fix
+	return advice.Textf("%s: %s", fix, command)
 }

@@ -129,6 +129,7 @@ func (l *Ledger) copyAside(p *replica.Partition, reason string, from, to int64) 
 	if copied {
 		l.aside.Add(dir)
 		l.config.Logger.Warn("part of a log is set aside; "+setaside.Advice,
+			"command", setaside.Command(),
 			"partition", p.ID().String(), "dir", dir, "reason", reason)
 	}
 	return nil

@@ -162,6 +162,7 @@ func (l *Ledger) giveUp(ctx context.Context, w outsideWrite, t *controller.Topic
 	}
 	l.aside.Add(copyDir)
 	l.config.Logger.Warn("part of a log is set aside; "+setaside.Advice,
+		"command", setaside.Command(),
 		"partition", id.String(), "dir", copyDir, "reason", ranAlone)
 	// The single broker may also have compacted or trimmed the older records. They stay until the leader's are copied.
 	follower := records.Follow(replica.NoEpoch)

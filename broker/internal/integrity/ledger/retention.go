@@ -339,7 +339,7 @@ func (r *Retention) problems() (all []problem.Problem) {
 }
 
 // command returns the command that gives a held node its noted keys again.
-func (s settings) command(path string) string {
+func (s settings) command(path string) advice.Line {
 	topic, isTopic := strings.CutPrefix(path, meta.TopicConfigPath(""))
 	var args []any
 	if isTopic {

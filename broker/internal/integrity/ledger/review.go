@@ -184,6 +184,7 @@ func (l *Ledger) setAside(dir *logdir.Partition, v verdict) error {
 	}
 	l.aside.Add(path)
 	l.config.Logger.Warn("log may be newer than the metadata and is set aside; "+setaside.Advice,
+		"command", setaside.Command(),
 		"partition", dir.ID().String(), "dir", path, "reason", v.setAside)
 	return nil
 }

@@ -14,6 +14,7 @@ import (
 	"gregor/broker/internal/integrity/ledger"
 	"gregor/broker/internal/replication/election"
 	"gregor/broker/internal/replication/replica"
+	"gregor/internal/problem/advice"
 	"gregor/log"
 	"gregor/log/logdir"
 	"gregor/log/vfs"
@@ -161,7 +162,8 @@ func (r *Repairer) setAside(dir *logdir.Partition, l *faultyReplica) error {
 		return err
 	}
 	r.logger.Warn("replica is set aside and copied from its leader again; gregor repair prints or deletes the old log",
-		"partition", l.id.String(), "dir", path, "error", l.cause)
+		"partition", l.id.String(), "dir", path, "error", l.cause,
+		"command", advice.Command("repair", "--topic="+l.id.Topic))
 	return nil
 }
 

@@ -20,7 +20,9 @@ const checkInterval = time.Second
 
 // run has no timer while no replica is suspended or has an unproven log start.
 func (r *Repairer) run(ctx context.Context) {
-	job := r.config.Jobs.Job(jobs.Spec{Symptom: "a replica cannot be repaired yet", Fix: jobs.FixPartitions})
+	job := r.config.Jobs.Job(jobs.Spec{
+		Symptom: "a replica cannot be repaired yet", Fix: jobs.FixPartitions, Command: jobs.ListBrokers(),
+	})
 	var next <-chan time.Time
 	for {
 		if len(r.suspended)+len(r.unproven) == 0 {

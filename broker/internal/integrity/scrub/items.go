@@ -61,7 +61,7 @@ func (s *Scrubber) damageItem(p *replica.Partition, segments []*damagedSegment, 
 	}
 	if slices.ContainsFunc(segments, func(d *damagedSegment) bool { return d.rebuild }) {
 		item.Stake = fmt.Sprintf("offsets %s are damaged, and cannot be repaired in place", describePlaces(all))
-		item.Choices = []decision.Choice{decision.Advice("wait: " + awaitRebuild(p))}
+		item.Choices = []decision.Choice{decision.Advicef("wait: %s", awaitRebuild(p))}
 		return item
 	}
 	if l.Replicated() && len(down) > 0 {
@@ -75,8 +75,8 @@ func (s *Scrubber) damageItem(p *replica.Partition, segments []*damagedSegment, 
 			"skip the first damage: move each group to offset %d, as gregor group reset --help shows", all[0].Next)))
 	}
 	if slices.ContainsFunc(all, func(d log.Damage) bool { return !d.Salvageable }) {
-		salvage = decision.Advice("cut out only the damaged batches: " +
-			advice.Command("cluster scrub", advice.Operand(p.Topic.Name)) + " prints the steps")
+		salvage = decision.Advicef("cut out only the damaged batches: %s prints the steps",
+			advice.Command("cluster scrub", advice.Operand(p.Topic.Name)))
 	}
 	item.Choices = append(item.Choices, salvage)
 	if before, ok := trimPast(p, segments[len(segments)-1]); ok && !isInternal && p.Topic.Config().CleanupPolicy.Delete {

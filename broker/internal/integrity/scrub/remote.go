@@ -13,6 +13,7 @@ import (
 	"gregor/broker/internal/replication/replica"
 	"gregor/internal/limits/backoff"
 	"gregor/internal/problem"
+	"gregor/internal/problem/advice"
 	"gregor/internal/protocol"
 	"gregor/log/logdir"
 )
@@ -57,7 +58,8 @@ func (s *Scrubber) checkRemote(ctx context.Context, p *replica.Partition) ([]pro
 	s.setRemote(p.ID(), now)
 	if now.damaged > state.damaged {
 		s.logger.Error("segments in the remote store cannot be read; gregor cluster scrub lists them", "partition", p.ID().String(),
-			"segments", now.damaged, "object", now.last.File, "error", now.last.Error)
+			"segments", now.damaged, "object", now.last.File, "error", now.last.Error,
+			"command", advice.Command("cluster scrub", advice.Operand(p.Topic.Name)))
 	}
 	if now.damaged != state.damaged {
 		s.saveProgress()
@@ -119,7 +121,7 @@ func (s *Scrubber) remoteProblems() (all []problem.Problem) {
 			continue
 		}
 		all = append(all, problem.Problem{
-			Kind: problem.RemoteObjectDamaged, Subject: problem.Topic(id.Topic), Fix: f.Fix,
+			Kind: problem.RemoteObjectDamaged, Subject: problem.Topic(id.Topic), Fix: f.Fix, Advice: f.Advice,
 			Cause: fmt.Sprintf("partition %s has %s, the last at offsets %d to %d, where %s: %s",
 				id, prose.Count(state.damaged, "unreadable segment"), f.FirstOffset, f.LastOffset, f.Error, f.File),
 		})

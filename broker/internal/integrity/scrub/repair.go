@@ -171,9 +171,9 @@ func (s *Scrubber) remember(p *replica.Partition, id log.SegmentID, damage []log
 			if isUnreadable(one) {
 				symptom = "segment cannot be read"
 			}
-			s.logger.Error(symptom+", and "+why.Error()+"; "+f.Fix, "partition", p.ID().String(),
+			s.logger.Error(symptom+", and "+why.Error(), "partition", p.ID().String(),
 				"file", f.File, "position", f.Position, "first_offset", f.FirstOffset, "last_offset", f.LastOffset,
-				"error", f.Error)
+				"error", f.Error, "fix", f.Advice.For(f.Fix))
 		}
 	}
 	if before == nil {

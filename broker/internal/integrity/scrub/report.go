@@ -30,15 +30,16 @@ const maxNamed = 20
 const restoreFile = "stop the broker and restore the file from a backup"
 
 // awaitRebuild says what the rebuild of a replica waits for.
-func awaitRebuild(p *replica.Partition) string {
+func awaitRebuild(p *replica.Partition) advice.Text {
 	const wait = "the replica is rebuilt as soon as the other in-sync replicas meet min.insync.replicas without it"
 	others := len(p.Leadership().Replicas) - 1
 	if others < 1 || others >= p.MinISR() {
-		return wait
+		return advice.Text{wait}
 	}
 	lower := advice.Command("topic alter", advice.Operand(p.Topic.Name),
 		"-c", fmt.Sprint("min.insync.replicas=", others))
-	return wait + "; the partition has too few replicas for that, so run " + lower + " and set it back afterwards"
+	return advice.Textf("%s; the partition has too few replicas for that, so run %s and set it back afterwards",
+		wait, lower)
 }
 
 // isUnreadable reports whether the disk has failed to read d. That can pass, and says nothing about the bytes.
@@ -56,62 +57,64 @@ func describe(p *replica.Partition, d log.Damage, left []log.Damage, source int3
 		f.Source = &source
 		return f
 	}
-	f.Reason, f.Fix = why.Error(), fixFor(p, d, left)
+	fix := fixFor(p, d, left)
 	switch {
 	case errors.Is(why, errNoPatch):
-		f.Fix = awaitRebuild(p)
+		fix = awaitRebuild(p)
 	case !errors.Is(why, errAlone):
-		f.Fix = "it is repaired as soon as one does, and if all are damaged there, " + f.Fix
+		fix = advice.Textf("it is repaired as soon as one does, and if all are damaged there, %s", fix)
 	}
 	if isUnreadable(d) {
-		f.Fix = "the file may be intact, so first check the disk and the kernel's log, and run " +
-			advice.Command("cluster scrub", advice.Operand(id.Topic)) + "; if reads still fail, " + f.Fix
+		fix = advice.Textf("the file may be intact, so first check the disk and the kernel's log, and run %s; "+
+			"if reads still fail, %s", advice.Command("cluster scrub", advice.Operand(id.Topic)), fix)
 	}
+	f.Reason = why.Error()
+	f.Fix = f.Advice.Add(fix)
 	return f
 }
 
 // fixFor says what to do about d, of which there is no intact copy. left is all such damage in its segment.
-func fixFor(p *replica.Partition, d log.Damage, left []log.Damage) string {
+func fixFor(p *replica.Partition, d log.Damage, left []log.Damage) advice.Text {
 	id, end := p.ID(), following(p.Log, d.Segment, min(d.First, d.Next-1), p.Log.EndOffset())
 	if len(left) == 1 && d.First == end {
-		return fmt.Sprintf("the file goes on after its last offset, as when it is restored after a split; stop the broker, "+
-			"keep a copy elsewhere, shorten %s to %d bytes and start the broker", d.File, d.Pos)
+		return advice.Textf("the file goes on after its last offset, as when it is restored after a split; stop the "+
+			"broker, keep a copy elsewhere, shorten %s to %d bytes and start the broker", d.File, d.Pos)
 	}
 	if t := systemtopic.Named(id.Topic); t != nil { // it cannot be trimmed, and no load skips damage
-		return fmt.Sprintf("%s, since the topic holds %s; or %s", restoreFile, t.Holds, cutOut(d, left, end))
+		return advice.Textf("%s, since the topic holds %s; or %s", restoreFile, t.Holds, cutOut(d, left, end))
 	}
 	canTrim := p.Topic.Config().CleanupPolicy.Delete
-	trim := func(before int64) string {
+	trim := func(before int64) advice.Line {
 		return advice.Command("topic trim", advice.Operand(id.Topic), "-p", id.Partition, "--before", before)
 	}
 	if slices.ContainsFunc(left, func(d log.Damage) bool { return d.BadHeader }) {
-		text := fmt.Sprintf("a batch header is damaged, so read_committed consumers and searches by time can fail at "+
+		text := advice.Textf("a batch header is damaged, so read_committed consumers and searches by time can fail at "+
 			"offsets %d to %d, and retention can stop there; %s, move read_uncommitted consumers to offset %d",
 			d.Segment.Base(), end-1, restoreFile, d.Next)
 		if canTrim && end < p.Log.EndOffset() { // only a trim that deletes the file gets rid of the header
-			text += ", give up this segment and all before it with " + trim(end)
+			text = advice.Textf("%s, give up this segment and all before it with %s", text, trim(end))
 		}
-		return text + ", or " + cutOut(d, left, end)
+		return advice.Textf("%s, or %s", text, cutOut(d, left, end))
 	}
 	skip := fmt.Sprintf("%s, move consumers to offset %d", restoreFile, d.Next)
 	if !canTrim {
-		return skip + ", or " + cutOut(d, left, end)
+		return advice.Textf("%s, or %s", skip, cutOut(d, left, end))
 	}
-	return skip + ", or give up all records before it with " + trim(d.Next)
+	return advice.Textf("%s, or give up all records before it with %s", skip, trim(d.Next))
 }
 
 // cutOut says how to take all damage out of a segment whose offsets are below end. Where that must be done by hand, the
 // batches after each place get their own segment. Each step shortens the file, so they go backwards, and are given only
 // for the first place.
-func cutOut(d log.Damage, all []log.Damage, end int64) string {
-	const byHand = "cut out the damage: stop the broker, %sstart the broker and do what gregor health " +
+func cutOut(d log.Damage, all []log.Damage, end int64) advice.Text {
+	const byHand = "cut out the damage: stop the broker, %sstart the broker and do what %s " +
 		"says about the missing offsets, which can cost the earlier records too if a transaction was open there"
 	if !slices.ContainsFunc(all, func(d log.Damage) bool { return !d.Salvageable }) {
-		return "cut out the damage with " + decision.Command(problem.DamagedSegment.Name) +
-			", which can cost the earlier records too if a transaction was open there"
+		return advice.Textf("cut out the damage with %s, which can cost the earlier records too if a transaction was "+
+			"open there", decision.Command(problem.DamagedSegment.Name))
 	}
 	if len(all) > 0 && all[0].Pos < d.Pos {
-		return fmt.Sprintf("cut out the damage with the steps for offset %d, which cover the whole file", all[0].First)
+		return advice.Textf("cut out the damage with the steps for offset %d, which cover the whole file", all[0].First)
 	}
 	var steps strings.Builder
 	for _, d := range slices.Backward(all) {
@@ -121,7 +124,7 @@ func cutOut(d log.Damage, all []log.Damage, end int64) string {
 		}
 		fmt.Fprintf(&steps, "shorten %s to %d bytes, ", d.File, d.Pos)
 	}
-	return fmt.Sprintf(byHand, steps.String())
+	return advice.Textf(byHand, steps.String(), advice.Command("health"))
 }
 
 // repairNote is the latest repair, and how many there have been with less than repairShown between them.
@@ -166,7 +169,7 @@ func (s *Scrubber) problems() (all []problem.Problem) {
 			Kind: problem.DamagedSegment, Subject: problem.Broker(self),
 			Cause: fmt.Sprintf("broker %d has %s in %s at offsets %d to %d, and %s",
 				self, what, f.File, f.FirstOffset, f.LastOffset, f.Reason),
-			Fix: f.Fix, Command: decision.Command(problem.DamagedSegment.Name),
+			Fix: f.Fix, Advice: f.Advice, Command: decision.Command(problem.DamagedSegment.Name),
 		})
 	}
 	if r := &s.lastRepair; r.count > 0 && time.Since(r.at) < repairShown {

@@ -15,6 +15,7 @@ import (
 	"gregor/broker/internal/core/prose"
 	"gregor/internal/limits/backoff"
 	"gregor/internal/problem"
+	"gregor/internal/problem/advice"
 	"gregor/internal/protocol"
 	"gregor/log/vfs"
 )
@@ -24,6 +25,9 @@ const NoteFile = "gregor-set-aside.txt"
 
 // Advice says how to get the records of a directory back.
 const Advice = "print or delete it with gregor repair"
+
+// Command lists what is set aside.
+func Command() advice.Line { return decision.Command(protocol.SetAsideKind) }
 
 // Moved is the reason for a log that is probably not needed. It is not reported as missing data.
 const Moved = "its replica was moved to another broker"
@@ -119,7 +123,7 @@ func (r *Report) Problems() (all []problem.Problem) {
 			Cause: fmt.Sprintf("broker %d keeps %s of replicas that were moved away during an upgrade or after a "+
 				"kill, such as %s", r.broker, prose.Count(len(moved), "log"), slices.Min(moved)),
 			Fix:     "delete it, unless the metadata was restored from a backup",
-			Command: decision.Command(protocol.SetAsideKind),
+			Command: Command(),
 		})
 	}
 	if len(dirs) == 0 {
@@ -130,7 +134,7 @@ func (r *Report) Problems() (all []problem.Problem) {
 		Cause: fmt.Sprintf("broker %d has set aside %s with records that the metadata does not account for, such as %s",
 			r.broker, prose.Count(len(dirs), "log"), slices.Min(dirs)),
 		Fix:     "print the records, and delete them if you do not need them",
-		Command: decision.Command(protocol.SetAsideKind),
+		Command: Command(),
 	})
 }
 

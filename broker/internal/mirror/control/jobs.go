@@ -6,6 +6,7 @@ import (
 
 	"gregor/broker/internal/core/jobs"
 	"gregor/internal/problem"
+	"gregor/internal/problem/advice"
 	"gregor/internal/protocol/mirrorapi"
 )
 
@@ -20,7 +21,8 @@ func (w *worker) superviseSubjects() {
 		w.jobs[about] = w.Jobs.Job(jobs.Spec{
 			Kind:    kind,
 			Symptom: "the mirror link " + w.name + " " + symptom,
-			Fix:     "see gregor mirror status",
+			Fix:     "see the cause",
+			Command: advice.Command("mirror status"),
 			Quiet:   grace, // note logs the first failure
 			Grace:   grace,
 		})

@@ -184,8 +184,8 @@ func (m *Manager) Problems() (problems []problem.Problem) {
 		add := func(kind problem.Kind, text string) {
 			problems = append(problems, problem.Problem{
 				Kind: kind, Cause: fmt.Sprintf("the mirror link %s %s", w.name, text),
-				Fix: "see gregor mirror status", Command: advice.Command("mirror status"),
-			})
+				Command: advice.Command("mirror status"),
+			}.WithFix("see %s", advice.Command("mirror status")))
 		}
 		topics := w.topics()
 		if n := len(inState(topics, mirrorapi.Failed)); n > 0 {

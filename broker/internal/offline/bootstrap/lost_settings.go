@@ -13,6 +13,7 @@ import (
 	"gregor/broker/internal/storage/metadatadir"
 	"gregor/broker/meta"
 	"gregor/internal/problem"
+	"gregor/internal/problem/advice"
 	"gregor/log/vfs"
 )
 
@@ -66,13 +67,14 @@ func (s *Store) Problems() []problem.Problem {
 	if !s.SettingsLost() {
 		return nil
 	}
-	return []problem.Problem{{
+	p := problem.Problem{
 		Kind: problem.SettingsLost, Subject: problem.Broker(s.NodeID),
 		Cause: fmt.Sprintf("on broker %d, %s; its topics keep all records, and share groups start at the earliest offset",
 			s.NodeID, lostSettingsText),
-		Fix:     "restore that file, or set these again, for a queue with gregor queue create, and then accept the loss",
 		Command: decision.Command(problem.SettingsLost.Name),
-	}}
+	}
+	return []problem.Problem{p.WithFix("restore that file, or set these again, for a queue with %s, and then accept "+
+		"the loss", advice.Command("queue create"))}
 }
 
 // LostSettingsItems is the decision.Source for SettingsLost.

@@ -65,7 +65,7 @@ func (r *recaller) planPartition(ctx context.Context, p logdir.Found, checkpoint
 
 func adviceForDamage(p logdir.Found, next int64) string {
 	return "start gregor, and either put back the objects that gregor cluster scrub names, or give up the records up to there with " +
-		advice.Command("topic trim", advice.Operand(p.Topic), "-p", p.Partition, "--before", next)
+		string(advice.Command("topic trim", advice.Operand(p.Topic), "-p", p.Partition, "--before", next))
 }
 
 // readCopies returns the complete copies that start below an offset, in the order of their starts.

@@ -24,6 +24,7 @@ import (
 	"gregor/broker/internal/security/tlsconfig"
 	"gregor/internal/invariants"
 	"gregor/internal/limits/budget"
+	"gregor/internal/problem/advice"
 	"gregor/internal/sockerr"
 )
 
@@ -204,7 +205,7 @@ func (s *Server) Serve() {
 	}
 	if login && s.config.Users.Empty() {
 		logger.Warn("nobody can log in to the "+s.site.name+", because there are no SCRAM users",
-			"fix", "add one with gregor security user create")
+			"fix", advice.Textf("add one with %s", advice.Command("security user create")))
 	}
 }
 

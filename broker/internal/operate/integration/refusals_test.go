@@ -95,10 +95,10 @@ func TestRefusedWritesAreShownWithTheirFix(t *testing.T) {
 		}
 
 		if c.fixKey != "" {
-			if _, suggested, found := strings.Cut(got.Command, c.fixKey+"="); found {
+			if _, suggested, found := strings.Cut(string(got.Command), c.fixKey+"="); found {
 				c.fixValue = strings.Fields(suggested)[0]
 			}
-			kafkatest.WantCode(t, got.Command, client.SetTopicConfig(topic, c.fixKey, c.fixValue), nil)
+			kafkatest.WantCode(t, string(got.Command), client.SetTopicConfig(topic, c.fixKey, c.fixValue), nil)
 			c.fixed = c.records
 		}
 		if !accepts(c.fixed) || (c.fixKey != "" && inHealth()) {

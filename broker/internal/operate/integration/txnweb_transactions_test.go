@@ -19,7 +19,6 @@ import (
 	"gregor/broker/internal/testkit/kafkatest"
 	"gregor/broker/internal/testkit/webtest"
 	"gregor/broker/twophase"
-	"gregor/internal/problem/advice"
 	"gregor/internal/testkit/waittest"
 	"gregor/log/batch"
 )
@@ -111,7 +110,7 @@ func TestOpenTransaction(t *testing.T) {
 	}
 	console.Get("/transactions").Want(http.StatusOK, `href="/transactions/payments"`, "orders-1").Without("refunds")
 	console.Get("/transactions/payments").Want(http.StatusOK, "4 records in orders-0 and 1 other partition",
-		advice.Connect(got.Command, " -b "+console.Broker.Addr()))
+		got.Command.Text().With(" -b "+console.Broker.Addr()))
 	console.Get("/transactions?q=nothing").Want(http.StatusOK, "No transaction matches")
 	console.Get("/api/v1/transactions?sort=size").Want(http.StatusBadRequest, "records_waiting")
 
@@ -140,7 +139,7 @@ func TestHangingTransactions(t *testing.T) {
 		t.Errorf("got %+v", got)
 	}
 	console.Get("/transactions").Want(http.StatusOK, "No coordinator knows it",
-		advice.Connect(got.Command, " -b "+console.Broker.Addr()))
+		got.Command.Text().With(" -b "+console.Broker.Addr()))
 	kafkatest.WantCode(t, "abort", c.WriteMarker("orders", 77, false), nil)
 
 	// A coordinator knows this producer, but not that it has written to partition 1.
@@ -240,7 +239,7 @@ func TestHostileIDs(t *testing.T) {
 	} {
 		p := begin(c, id)
 		write(p, "orders", 0, "a")
-		if got := only(console); got.Command != command || len(got.Text) > 500 || strings.ContainsAny(got.Text, "\n\u202e") {
+		if got := only(console); string(got.Command) != command || len(got.Text) > 500 || strings.ContainsAny(got.Text, "\n\u202e") {
 			t.Errorf("%.40q: the command is %.80q and the text %.600q", id, got.Command, got.Text)
 		}
 		for _, path := range []string{"/transactions", "/transactions/" + web.Segment(id)} {

@@ -23,6 +23,7 @@ import (
 	"gregor/internal/admin"
 	"gregor/internal/admin/declared"
 	"gregor/internal/problem"
+	"gregor/internal/problem/advice"
 )
 
 // Read returns the state that the settings declare, or nil if they declare none.
@@ -103,7 +104,7 @@ func New(c Config) *Applier {
 	a.settle = sync.OnceFunc(func() {
 		a.started.Store(true)
 		for _, p := range a.Problems() {
-			c.Logger.Warn("the declared state is not applied", "cause", p.Detail, "fix", p.Fix)
+			c.Logger.Warn("the declared state is not applied", "cause", p.Detail, "fix", p.Advice.For(p.Fix))
 		}
 		close(a.settled)
 	})
@@ -127,7 +128,8 @@ func (a *Applier) Start() (stop func()) {
 	}
 	timer := time.AfterFunc(a.config.Wait, a.settle)
 	job := a.config.Jobs.Job(jobs.Spec{
-		Kind: problem.StateNotApplied, Symptom: "the declared state is not applied", Fix: "see gregor health",
+		Kind: problem.StateNotApplied, Symptom: "the declared state is not applied",
+		Fix: "see the cause", Command: advice.Command("health"),
 		Quiet: jobs.LocalGrace,
 		Grace: math.MaxInt64, // Problems reports the failures
 	})
@@ -250,7 +252,7 @@ func (a *Applier) Problems() []problem.Problem {
 	}
 	switch {
 	case o.applied:
-		p.Fix = "change the file, or confirm the change with gregor apply -f FILE"
+		p = p.WithFix("change the file, or confirm the change with %s -f FILE", advice.Command("apply"))
 	case errors.Is(o.err, kerr.TopicAuthorizationFailed):
 		p.Fix = "add the user that the brokers log in as to super.users"
 	case o.refused:

@@ -141,6 +141,7 @@ func (k keeper) review(topics []controller.Topic, r logdir.Found) error {
 	path, err := r.SetAside(k.FS)
 	if err == nil {
 		k.logger.Warn("replica is set aside after a recovery; "+setaside.Advice,
+			"command", setaside.Command(),
 			"partition", r.String(), "dir", path, "reason", reason)
 	}
 	return err

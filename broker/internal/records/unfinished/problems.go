@@ -95,7 +95,7 @@ func (s status) listed(group string) []problem.Problem {
 			p.Fix = "start its consumers, or delete the group if nobody needs it"
 		case s.unreadTopic != "":
 			drop := advice.Command("group delete", advice.Operand(group), "--topic", s.unreadTopic)
-			p.Fix = "if the group has left the topic, run " + drop + "; otherwise " + p.Fix
+			*p = p.WithFix("if the group has left the topic, run %s; otherwise %s", drop, p.Fix)
 		}
 	}
 	return problems

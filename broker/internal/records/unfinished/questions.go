@@ -67,7 +67,7 @@ func (w *Watcher) list(ctx context.Context, req api.Request, _ struct{}) (protoc
 	for _, q := range s.queues {
 		alone := status{findings: findings[[2]string{q.Topic, q.Group}], queues: []queue{q}}
 		for _, p := range alone.problems(q.Group) {
-			q.Warnings = append(q.Warnings, p.String())
+			q.Warnings = append(q.Warnings, q.Advice.Add(p.Text()))
 		}
 		list.Items = append(list.Items, q.Queue)
 	}

@@ -79,6 +79,7 @@ func (t *Tracker) Start(supervisor *jobs.Supervisor) {
 	job := supervisor.Job(jobs.Spec{
 		Symptom: "the offsets of queues and of gregor.retention.groups cannot be read, so retention keeps their records",
 		Fix:     jobs.FixPartitions,
+		Command: jobs.ListBrokers(),
 		Quiet:   jobs.ClusterGrace,
 	})
 	ctx, cancel := context.WithCancel(context.Background())

@@ -11,6 +11,7 @@ import (
 	"gregor/broker/internal/core/relay"
 	"gregor/broker/internal/replication/replica"
 	"gregor/internal/problem"
+	"gregor/internal/problem/advice"
 	"gregor/log/logdir"
 )
 
@@ -38,8 +39,11 @@ func (e *disputeError) describe() string {
 		"committed, as after a restore from a backup", e.leader, e.partition, e.from, e.to-1, e.self)
 }
 
-func (e *disputeError) Error() string {
-	return fmt.Sprintf("%s; set the records of broker %d aside with %s",
+func (e *disputeError) Error() string { return e.Text().String() }
+
+// Text implements advice.Adviser.
+func (e *disputeError) Text() advice.Text {
+	return advice.Textf("%s; set the records of broker %d aside with %s",
 		e.describe(), e.self, decision.Command(problem.DisputedRecords.Name))
 }
 

@@ -11,6 +11,7 @@ import (
 	"gregor/broker/internal/security/sasl/scram"
 	"gregor/broker/meta"
 	"gregor/internal/login/jaas"
+	"gregor/internal/problem/advice"
 )
 
 const initialUsersKey = "gregor.initial.scram.users"
@@ -61,8 +62,8 @@ func CreateInitialUsers(ctx context.Context, conf *config.Server, tree meta.Tree
 	}
 	if len(different) > 0 {
 		logger.Warn("initial SCRAM users are missing or have other passwords, and are created only at the first start",
-			"users", different, "fix", "set them with "+
-				"gregor security user create --replace, or remove them from the settings")
+			"users", different, "fix", advice.Textf("set them with %s, or remove them from the settings",
+				advice.Command("security user create", "--replace")))
 	}
 	warnOfOtherUsers(ctx, stored, users, logger)
 	return nil
@@ -75,6 +76,7 @@ func warnOfOtherUsers(ctx context.Context, stored scram.Offline, initial map[str
 	maps.DeleteFunc(others, func(user string, _ []string) bool { return initial[user] != "" })
 	if names := slices.Sorted(maps.Keys(others)); len(names) > 0 {
 		logger.Warn("SCRAM users that the settings do not list can still log in", "users", names[:min(len(names), maxNamed)],
-			"count", len(names), "fix", "if one should not, remove it with gregor security user delete")
+			"count", len(names),
+			"fix", advice.Textf("if one should not, remove it with %s", advice.Command("security user delete")))
 	}
 }

@@ -13,6 +13,7 @@ import (
 	"gregor/broker/peers"
 	"gregor/internal/limits/spill"
 	"gregor/internal/problem"
+	"gregor/internal/problem/advice"
 	"gregor/internal/protocol/traits"
 	"gregor/wire"
 )
@@ -107,8 +108,7 @@ func limitProblems(broker int32, key string, limit int, conns []wire.Connection)
 		Kind: problem.ManyConnections, Subject: problem.Broker(broker),
 		Cause:  fmt.Sprintf("broker %d has %d of the %d connections that %s allows", broker, len(conns), limit, key),
 		Detail: largestHolders(conns),
-		Fix:    "restart or correct a client that leaks them, or raise the limit with gregor config set",
-	}
+	}.WithFix("restart or correct a client that leaks them, or raise the limit with %s", advice.Command("config set"))
 	if len(conns) >= limit {
 		p.Kind = problem.ConnectionLimit
 		p.Cause += ", and refuses more"

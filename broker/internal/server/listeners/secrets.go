@@ -30,11 +30,12 @@ func (s *Set) passwordProblems() []problem.Problem {
 	if live == nil || logins == nil || !logins.AwaitsPassword(s.peerMechanism()) {
 		return nil
 	}
-	user := advice.Word(logins.ClientUser(s.peerMechanism()))
-	return []problem.Problem{{
+	user := advice.Operand(logins.ClientUser(s.peerMechanism()))
+	p := problem.Problem{
 		Kind: problem.StaleLogin, Subject: problem.Broker(live.Self),
 		Cause: fmt.Sprintf("broker %d has a new password that the cluster lacks; it logs in with the previous one, "+
 			"and could not rejoin after a restart", live.Self),
-		Fix: "once every broker has the new password, set it with gregor security user create " + user + " --replace",
-	}}
+	}
+	return []problem.Problem{p.WithFix("once every broker has the new password, set it with %s",
+		advice.Command("security user create", user, "--replace"))}
 }

@@ -13,6 +13,7 @@ import (
 	"gregor/broker/internal/replication/replica"
 	"gregor/broker/internal/tiered/segments"
 	"gregor/broker/meta"
+	"gregor/internal/problem/advice"
 )
 
 // Config is what a Store needs.
@@ -69,8 +70,8 @@ func (s *Store) CheckReplicas(p segments.Partition, replicas int) error {
 	}
 	stored := t.Partition(s.indexOf(p))
 	if want := min(replicas, 3); stored != nil && len(stored.Leadership().Replicas) < want {
-		return fmt.Errorf("%s has fewer replicas than the topic, whose remote records cannot be read without it; "+
-			"run: gregor topic replicas %d %[1]s", t.Name, want)
+		return advice.Errorf("%s has fewer replicas than the topic, whose remote records cannot be read without it; "+
+			"run: %s", t.Name, advice.Command("topic replicas", want, t.Name))
 	}
 	return nil
 }

@@ -68,7 +68,8 @@ func (p *partition) repair(ctx context.Context, segment segments.Segment, fault 
 	}
 	f.Reason = "this broker cannot copy those records again"
 	topic := advice.Operand(p.id.Topic)
-	f.Fix = fix + ", and run " + advice.Command("cluster scrub", topic) + "; or give up all records up to there with " +
-		advice.Command("topic trim", topic, "-p", p.id.Index, "--before", segment.End+1)
+	f.Fix = f.Advice.Addf("%s, and run %s; or give up all records up to there with %s",
+		fix, advice.Command("cluster scrub", topic),
+		advice.Command("topic trim", topic, "-p", p.id.Index, "--before", segment.End+1))
 	return f
 }

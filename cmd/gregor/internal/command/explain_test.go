@@ -36,7 +36,7 @@ func TestExplainTxn(t *testing.T) {
 	beginTransaction(t, b, "payments")
 	explain.Prints(`Transaction "payments" of client "shop" at 127.0.0.1:`, "txn")
 	explain.Prints("\norders 0 0 1 open ", "txn")
-	explain.Prints(" 0 payments\n\nTo abort a transaction and discard its records:\n gregor cluster txn abort -b "+explain.Flags[1]+" payments\n",
+	explain.Prints(" 0 payments\n\nTo abort a transaction and discard its records:\n gregor cluster txn abort payments -b "+explain.Flags[1]+"\n",
 		"txn", "payments")
 	explain.Fails("did you mean payments?", "txn", "payment")
 	explain.Fails("is empty", "txn", "")
@@ -61,7 +61,7 @@ func TestExplainTopic(t *testing.T) {
 	beginTransaction(t, b, "payments")
 	explain := b.Command(explain.Command)
 	explain.Prints("PARTITION LEADER SIZE SEGMENTS OUTLOOK\n0 0 68B 1 The oldest", "topic", "orders")
-	explain.Prints("gregor cluster txn abort -b "+explain.Flags[1]+" payments", "topic", "orders")
+	explain.Prints("gregor cluster txn abort payments -b "+explain.Flags[1], "topic", "orders")
 	explain.Prints("BASE-OFFSET SIZE WHY\n0 ", "topic", "orders", "--partition", "0")
 	explain.Fails("did you mean orders?", "topic", "order")
 	explain.Fails("partition 2", "topic", "orders", "-p", "2")

@@ -77,7 +77,7 @@ func TestQueueWithATakenGroupAndAReplayedJob(t *testing.T) {
 	q.Output("create", "jobs", "-gworkers")
 	b.Produce(&kgo.Record{Topic: "jobs", Value: []byte("job")})
 	commitStart(t, b, "jobs", "workers")
-	advice := "gregor group delete -b " + b.Addr() + " workers"
+	advice := "gregor group delete workers -b " + b.Addr()
 	awaitText(t, q.Run, advice, "list")
 	awaitText(t, q.Run, advice, "describe", "jobs")
 	awaitText(t, check.Run, advice)

@@ -137,7 +137,7 @@ func TestRepairOnThreeNodesUnderLoad(t *testing.T) {
 
 	awaitText(t, gregor.Run, "on all replicas", "missing_offsets", "--topic=last")
 	last := onlyItem(t, gregor, "missing_offsets", "--topic=last")
-	gregor.Prints("gregor repair -b "+c.Addrs[0]+" "+last.ID+" accept", last.ID)
+	gregor.Prints("gregor repair "+last.ID+" accept -b "+c.Addrs[0], last.ID)
 	gregor.Fails("choose accept", last.ID, "delete")
 	gregor.Previews(last.ID, "accept")
 	gregor.Prints("Done for 1 item", last.ID, "accept")

@@ -10,6 +10,7 @@ import (
 	"gregor/broker/internal/operate/inspect/history"
 	"gregor/broker/internal/operate/inspect/mirrorview"
 	"gregor/broker/internal/operate/inspect/topicview"
+	"gregor/internal/problem/advice"
 )
 
 // renderer draws a page. If refused is set, it is the page of a form that was submitted in vain.
@@ -72,7 +73,7 @@ type partitionsData struct {
 	topicview.Partitions
 	Topic   topicview.Detail
 	Charts  []ui.Chart
-	Mirror  []string // what a mirror link does with the topic
+	Mirror  []advice.Text // what a mirror link does with the topic
 	Tiering *topicview.Tiering
 	// Clustered is set if there is another broker to move replicas to.
 	Clustered bool

@@ -1,8 +1,6 @@
 package ui
 
 import (
-	"strings"
-
 	"gregor/broker/internal/operate/inspect/brokerview"
 	"gregor/internal/problem/advice"
 )
@@ -29,13 +27,14 @@ func (v View) Command(command string, words ...any) (string, error) {
 	for _, flag := range connectionFlags(bootstrap) {
 		args = append(args, flag)
 	}
-	return advice.Command(command, args...), nil
+	return string(advice.Command(command, args...)), nil
 }
 
-// Connected adds the flags that reach this broker to each command in a text of the broker's own.
-func (v View) Connected(text string) (string, error) {
-	if !strings.Contains(text, "gregor ") {
-		return text, nil
+// Connected returns a command or a text with the flags that reach this broker in each of its commands.
+func (v View) Connected(suggestion advice.Adviser) (string, error) {
+	text := suggestion.Text()
+	if len(text) < 2 { // it has no command
+		return text.String(), nil
 	}
 	bootstrap, err := v.bootstrap()
 	if err != nil {
@@ -45,14 +44,14 @@ func (v View) Connected(text string) (string, error) {
 	for _, flag := range connectionFlags(bootstrap) {
 		flags += " " + advice.Word(flag)
 	}
-	return advice.Connect(text, flags), nil
+	return text.With(flags), nil
 }
 
-// AllConnected is Connected for several sentences.
-func (v View) AllConnected(sentences []string) (all []string, err error) {
+// AllConnected is Connected for several sentences, whose commands are in commands.
+func (v View) AllConnected(commands advice.Texts, sentences []string) (all []string, err error) {
 	all = make([]string, len(sentences))
 	for i, sentence := range sentences {
-		if all[i], err = v.Connected(sentence); err != nil {
+		if all[i], err = v.Connected(commands.For(sentence)); err != nil {
 			return nil, err
 		}
 	}

@@ -26,6 +26,7 @@ func groupProblems(troubled []groupexplain.Trouble, limit int) (all []problem.Pr
 	}
 	for _, t := range slices.Concat(warnings, notes)[:min(len(troubled), limit)] {
 		kind, symptom, fix := problem.GroupRebalancing, "has trouble rebalancing", "check why its members join and leave"
+		var with advice.Text
 		switch t.Problem {
 		case "gone":
 			kind, symptom = problem.GroupGone, "has a consumer that has stopped"
@@ -34,7 +35,8 @@ func groupProblems(troubled []groupexplain.Trouble, limit int) (all []problem.Pr
 				symptom = "has no consumer for one of its topics"
 				fix = "start that consumer or, if the group has left the topic, delete its offsets there"
 				if t.Topic != "" {
-					fix += " with " + advice.Command("group delete", advice.Operand(t.Group), "--topic", t.Topic)
+					with = advice.Textf(" with %s",
+						advice.Command("group delete", advice.Operand(t.Group), "--topic", t.Topic))
 				}
 			}
 		case groupexplain.Inactive:
@@ -56,8 +58,8 @@ func groupProblems(troubled []groupexplain.Trouble, limit int) (all []problem.Pr
 		}
 		all = append(all, problem.Problem{
 			Kind: kind, Subject: problem.Group(t.Group), Cause: fmt.Sprintf("group %.200q %s", t.Group, symptom),
-			Detail: t.Text, Fix: fix + "; " + advice.Command("explain group", advice.Operand(t.Group)) + " has the details",
-		})
+			Detail: t.Text,
+		}.WithFix("%s%s; %s has the details", fix, with, advice.Command("explain group", advice.Operand(t.Group))))
 	}
 	if len(warnings) > limit {
 		all = append(all, problem.Problem{
@@ -70,21 +72,21 @@ func groupProblems(troubled []groupexplain.Trouble, limit int) (all []problem.Pr
 
 func transactionProblems(held []txnview.Transaction) (all []problem.Problem) {
 	overdue := slices.DeleteFunc(held, func(t txnview.Transaction) bool { return !t.Overdue() })
+	explain := advice.Command("explain txn")
 	for _, t := range overdue[:min(len(overdue), maxListed)] {
 		p := problem.Problem{
-			Kind: problem.OldTransaction, Detail: t.Text, Command: t.Command,
+			Kind: problem.OldTransaction, Detail: t.Text, Command: t.Command, Advice: t.Advice,
 			Cause: "an old transaction holds back read_committed consumers",
-			Fix:   "commit or abort it in the producer, which gregor explain txn names",
-		}
+		}.WithFix("commit or abort it in the producer, which %s names", explain)
 		if t.Command != "" {
 			p.Fix = "commit or abort it in the producer. To abort it here, which discards its records"
 		}
 		if t.Status == txnview.Hanging {
 			p.Kind = problem.HangingTransaction
 			p.Cause = "a hanging transaction that may have been committed holds back read_committed consumers"
-			p.Fix = "if it stays, commit or abort it as gregor explain txn describes"
+			p = p.WithFix("if it stays, commit or abort it as %s describes", explain)
 			if t.ProducerEpoch == protocol.HighestEpoch {
-				p.Fix = "upgrade all brokers. If it stays, commit or abort it as gregor explain txn describes"
+				p = p.WithFix("upgrade all brokers. If it stays, commit or abort it as %s describes", explain)
 			}
 			p.Command = "" // an abort could discard committed records
 		}
@@ -93,8 +95,7 @@ func transactionProblems(held []txnview.Transaction) (all []problem.Problem) {
 	if len(overdue) > maxListed {
 		all = append(all, problem.Problem{
 			Kind: problem.MoreTransactions, Cause: fmt.Sprintf("%d transactions need attention in all", len(overdue)),
-			Fix: "gregor explain txn lists the others",
-		})
+		}.WithFix("%s lists the others", explain))
 	}
 	return all
 }

@@ -2,7 +2,6 @@ package brokerview
 
 import (
 	"context"
-	"fmt"
 	"slices"
 
 	"gregor/broker/internal/core/api"
@@ -11,6 +10,7 @@ import (
 	"gregor/broker/internal/operate/inspect/redundancy"
 	"gregor/broker/internal/replication/replica"
 	"gregor/internal/problem"
+	"gregor/internal/problem/advice"
 )
 
 // enoughReplicas is the replication factor from which a topic is never reported for having too few.
@@ -102,7 +102,7 @@ func failure(p *replica.Partition) error {
 
 func (p placement) redundancyProblems() []problem.Problem {
 	few := p.fewReplicas.Problems(problem.FewReplicas, "there are fewer copies of %s than a new topic would get",
-		fmt.Sprintf("unless that is intended, add more with gregor topic replicas %d TOPIC", p.wanted))
+		"unless that is intended, add more with %s", advice.Command("topic replicas", p.wanted, "TOPIC"))
 	return slices.Concat(few, p.nextFailure.Problems(), p.unsynced.problems())
 }
 

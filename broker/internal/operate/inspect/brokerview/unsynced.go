@@ -6,6 +6,7 @@ import (
 
 	"gregor/broker/internal/core/prose"
 	"gregor/internal/problem"
+	"gregor/internal/problem/advice"
 )
 
 // maxUnsyncedNames is how many topics the note about them names.
@@ -33,8 +34,7 @@ func (u unsyncedTopics) problems() []problem.Problem {
 		Cause: "a power cut can lose acknowledged records of " + prose.Count(u.count, "topic") +
 			" with flush.messages above 1",
 		Detail: strings.Join(u.names, ", "),
-		Fix:    "unless that is intended, run gregor topic alter TOPIC -c flush.messages=1",
-	}
+	}.WithFix("unless that is intended, run %s", advice.Command("topic alter", "TOPIC", "-c", "flush.messages=1"))
 	if more := u.count - len(u.names); more > 0 && len(u.names) > 0 {
 		p.Detail += fmt.Sprintf(" and %d more", more)
 	}

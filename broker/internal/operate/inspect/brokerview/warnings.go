@@ -2,10 +2,12 @@ package brokerview
 
 import (
 	"cmp"
+	"slices"
 	"strconv"
 	"strings"
 
 	"gregor/internal/problem"
+	"gregor/internal/problem/advice"
 )
 
 // Severity is how urgent a warning is.
@@ -26,8 +28,10 @@ type Warning struct {
 	Problem  string   `json:"problem"`
 	Reason   string   `json:"reason"`
 	Fix      string   `json:"fix"`
-	// Command carries out the last step that Fix names, if a command can. It is quoted for a shell, and has no -b.
-	Command string `json:"command,omitempty"`
+	// Command carries out the last step that Fix names, if a command can.
+	Command advice.Line `json:"command,omitempty"`
+	// Advice keeps the commands within the texts, for the page.
+	Advice advice.Texts `json:"-"`
 
 	// At most one of these says where to look.
 	Broker *int32  `json:"broker,omitempty"`
@@ -49,12 +53,20 @@ var consequences = map[problem.Impact]string{
 func warningOf(p problem.Problem) Warning {
 	w := Warning{
 		Kind: p.Kind.Name, Severity: Attention, Command: p.Command, OfApplication: p.OfApplication(),
-		Problem: sentence(p.Cause, "."),
-		Reason:  sentence(cmp.Or(p.Detail, consequences[p.Kind.Impact]), "."),
-		Fix:     sentence(cmp.Or(p.Fix, "see docs/"+cmp.Or(p.Kind.Page, "operations/troubleshooting.md")), "."),
 	}
-	if !strings.Contains(p.Fix, p.Command) {
-		w.Fix = sentence(p.Fix, ":")
+	say := func(clause, end string) string {
+		text := slices.Clone(p.Advice.For(clause))
+		text[0] = capitalized(text[0])
+		last := &text[len(text)-1]
+		*last = strings.TrimSuffix(*last, ".") + end
+		return w.Advice.Add(text)
+	}
+	w.Problem = say(p.Cause, ".")
+	w.Reason = say(cmp.Or(p.Detail, consequences[p.Kind.Impact]), ".")
+	if p.CommandFollows() {
+		w.Fix = say(p.Fix, ":")
+	} else {
+		w.Fix = say(cmp.Or(p.Fix, "see docs/"+cmp.Or(p.Kind.Page, "operations/troubleshooting.md")), ".")
 	}
 	if p.Critical() {
 		w.Severity = Critical
@@ -75,10 +87,10 @@ func warningOf(p problem.Problem) Warning {
 }
 
 // sentence capitalizes the first word, unless it may be a name that has to be typed as it is.
-func sentence(text, end string) string {
+func capitalized(text string) string {
 	word, _, _ := strings.Cut(text, " ")
 	if word != "" && word != "gregor" && strings.Trim(word, "abcdefghijklmnopqrstuvwxyz,") == "" {
 		text = strings.ToUpper(text[:1]) + text[1:]
 	}
-	return strings.TrimSuffix(text, ".") + end
+	return text
 }

@@ -11,20 +11,22 @@ import (
 	"gregor/broker/internal/core/relay"
 	"gregor/broker/internal/operate/inspect/groupview"
 	"gregor/internal/problem"
+	"gregor/internal/problem/advice"
 	"gregor/internal/protocol"
 )
 
 // newJobTime is for how long a job is too new to have anything to do with locks that have expired.
 const newJobTime = 15 * time.Second
 
-// backlogNotes puts the problems and the queues of a group into sentences.
-func backlogNotes(b protocol.Backlog) (notes []string) {
+// backlogNotes puts the problems and the queues of a group into sentences, and adds their commands to commands.
+func backlogNotes(b protocol.Backlog, commands *advice.Texts) (notes []string) {
 	for _, p := range b.Problems {
-		text := p.String()
+		text := slices.Clone(p.Text())
+		text[0] = paragraph(text[0])
 		if p.Command == "" { // a full stop would be copied with the command
-			text += "."
+			text[len(text)-1] += "."
 		}
-		notes = append(notes, paragraph(text))
+		notes = append(notes, commands.Add(text))
 	}
 	for _, q := range b.Queues {
 		if valueOf(q.Failed) > 0 && !hasProblem(b, problem.QueueFailed) {
@@ -72,9 +74,10 @@ func (f *facts) gapNotes() []string {
 func (c Config) explainUnstarted(ctx context.Context, req api.Request, id string) (Explanation, bool) {
 	b, err := c.Backlog.Describe(ctx, req, protocol.Subject{Name: id})
 	e := Explanation{
-		Group: id, Type: "share", State: "Empty", Coordinator: -1, Verdict: Idle, Notes: backlogNotes(b),
+		Group: id, Type: "share", State: "Empty", Coordinator: -1, Verdict: Idle,
 		Consumers: []Consumer{}, Rebalances: []Rebalance{}, Incidents: []Event{}, Silent: []relay.Unreachable{},
 	}
+	e.Notes = backlogNotes(b, &e.Advice)
 	if len(b.Problems) > 0 {
 		e.Verdict = Affected
 	}

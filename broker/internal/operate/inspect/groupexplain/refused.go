@@ -49,9 +49,9 @@ func explainRefused(ctx context.Context, caller relay.Caller, id string) (Explan
 	refused := askRefusals(ctx, caller, id)
 	e := Explanation{
 		Group: id, Type: "classic", State: "Dead", Coordinator: caller.Cluster().Self, Verdict: Affected,
-		Notes:     refusalview.Sentences(refused),
 		Consumers: []Consumer{}, Rebalances: []Rebalance{}, Incidents: []Event{}, Silent: []relay.Unreachable{},
 	}
+	e.Notes = e.Advice.AddAll(refusalview.Sentences(refused))
 	e.Summary = append(slices.Clone(e.Notes), "The group has no members and no offsets yet.")
 	return e, len(refused) > 0
 }

@@ -37,10 +37,10 @@ func (f *facts) explanation() Explanation {
 		Consumers:  consumers[:min(len(consumers), MaxConsumers)], ConsumerCount: len(consumers),
 		Rebalances: n.rebalances(), RebalanceCount: f.History.Count,
 		Incidents: n.events(f.History.Incidents), Silent: f.silent,
-		Notes: slices.Concat(refusalview.Sentences(f.refused), backlogNotes(f.backlog), f.subscriptionNotes(),
-			f.coverage.notes(), n.streamsNotes(), f.retentionNotes(), f.lostEnds, f.gapNotes(),
-			f.uncommittedNotes(), f.abortedNotes()),
 	}
+	e.Notes = slices.Concat(e.Advice.AddAll(refusalview.Sentences(f.refused)), backlogNotes(f.backlog, &e.Advice),
+		f.subscriptionNotes(), f.coverage.notes(), n.streamsNotes(), f.retentionNotes(), f.lostEnds, f.gapNotes(),
+		f.uncommittedNotes(), f.abortedNotes())
 	slices.Reverse(e.Incidents)
 
 	e.Summary = slices.Clone(e.Notes)

@@ -2,7 +2,6 @@ package lossview
 
 import (
 	"context"
-	"fmt"
 	"maps"
 	"slices"
 	"sync"
@@ -161,8 +160,8 @@ func (v *View) problemOf(reports []lostend.Report, groups []string) problem.Prob
 	switch {
 	case len(groups) == 0:
 	case v.config.HasACLs:
-		p.Detail = "it concerns " + prose.Count(len(groups), "group") + "; for the names, run " +
-			advice.Command("explain topic", advice.Operand(r.Topic))
+		p.Detail = p.Advice.Addf("it concerns %s; for the names, run %s",
+			prose.Count(len(groups), "group"), advice.Command("explain topic", advice.Operand(r.Topic)))
 	default:
 		p.Detail = "it concerns " + nameGroups(groups)
 	}
@@ -193,12 +192,12 @@ func (v *View) Items(ctx context.Context) (items []decision.Item, _ error) {
 			Name: "accept", Effect: "clear this report; no record or offset changes",
 			Do: func(ctx context.Context, _ relay.Caller) error { return v.accept(ctx, reports) },
 		}
-		remedy := p.Fix
+		remedy := decision.Advice(p.Fix)
 		if reports[len(reports)-1].Cause == lostend.BehindBackup {
-			remedy = fmt.Sprintf("%s: %s", p.Fix, p.Command)
+			remedy = decision.Advicef("%s: %s", p.Fix, p.Command)
 		}
 		items = append(items, decision.Item{
-			Topic: topic, Stake: p.Cause, Choices: []decision.Choice{decision.Advice(remedy), accept},
+			Topic: topic, Stake: p.Cause, Choices: []decision.Choice{remedy, accept},
 		})
 	}
 	return items, err

@@ -61,8 +61,8 @@ func (s *Survey) nodeProblem(f *finding) problem.Problem {
 		p.Cause += " with only one replica"
 	} else {
 		p.Cause += fmt.Sprintf(" whose min.insync.replicas needs all %d replicas", f.minISR+1)
-		p.Fix = fmt.Sprintf("accept fewer copies of a write with gregor config set min.insync.replicas=%d --topic TOPIC, "+
-			"or %s", f.minISR, p.Fix)
+		p = p.WithFix("accept fewer copies of a write with %s, or %s",
+			advice.Command("config set", "min.insync.replicas="+fmt.Sprint(f.minISR), "--topic", "TOPIC"), p.Fix)
 	}
 	return f.withReplicasCommand(p)
 }
@@ -89,8 +89,7 @@ func (f *finding) named() []string { return f.topics[:min(len(f.topics), maxName
 // withReplicasCommand never gives the command without topics, which would also lower the factor of other topics.
 func (f *finding) withReplicasCommand(p problem.Problem) problem.Problem {
 	if len(f.topics) == 0 {
-		p.Fix += fmt.Sprintf(" with gregor topic replicas %d TOPIC", f.replicas)
-		return p
+		return p.WithFix("%s with %s", p.Advice.For(p.Fix), advice.Command("topic replicas", f.replicas, "TOPIC"))
 	}
 	args := []any{f.replicas}
 	for _, topic := range f.named() {

@@ -105,7 +105,7 @@ func follow(advice problem.Problem, racks string, replicas []int32) (string, []i
 	partitions := []placement.Partition{{Replicas: replicas}}
 	moves := placement.Balance(nodesIn(racks), partitions)
 	var factor int
-	if _, err := fmt.Sscanf(advice.Command, "gregor topic replicas %d t", &factor); err == nil {
+	if _, err := fmt.Sscanf(string(advice.Command), "gregor topic replicas %d t", &factor); err == nil {
 		moves, _ = placement.Resize(nodesIn(racks), partitions, factor, func(string) bool { return true })
 	}
 	if len(moves) > 0 {

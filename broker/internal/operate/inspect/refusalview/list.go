@@ -13,6 +13,7 @@ import (
 	"gregor/broker/internal/core/relay"
 	"gregor/broker/internal/operate/inspect/listing"
 	"gregor/broker/internal/replication/replica"
+	"gregor/internal/problem/advice"
 )
 
 const askRefusals = relay.Question[Scope, []Refusal]("writes.refused")
@@ -62,13 +63,13 @@ type Refusal struct {
 	// StopsWork says that they are lasting, and keep an application from its work.
 	StopsWork bool `json:"stops_work,omitempty"`
 	// Time, AgeMs, Asked and Error are those of the last one.
-	Time    time.Time `json:"time"`
-	AgeMs   int64     `json:"age_ms"`
-	Asked   string    `json:"asked_for,omitempty"`
-	Error   string    `json:"error"`
-	Cause   string    `json:"cause"`
-	Fix     string    `json:"fix"`
-	Command string    `json:"command,omitempty"`
+	Time    time.Time   `json:"time"`
+	AgeMs   int64       `json:"age_ms"`
+	Asked   string      `json:"asked_for,omitempty"`
+	Error   string      `json:"error"`
+	Cause   string      `json:"cause"`
+	Fix     string      `json:"fix"`
+	Command advice.Line `json:"command,omitempty"`
 }
 
 func refusalOf(s refusal.Summary, now time.Time) Refusal {

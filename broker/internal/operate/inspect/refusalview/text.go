@@ -13,6 +13,7 @@ import (
 	"gregor/broker/internal/core/refusal"
 	"gregor/broker/internal/core/relay"
 	"gregor/internal/problem"
+	"gregor/internal/problem/advice"
 )
 
 const (
@@ -65,13 +66,13 @@ func (f fault) clause() string {
 
 // Explain returns sentences about the refusals of all brokers, with their fixes. A broker that does not answer is left
 // out in silence, because the rest of an explanation names it.
-func Explain(ctx context.Context, c relay.Caller, scope Scope) ([]string, error) {
+func Explain(ctx context.Context, c relay.Caller, scope Scope) ([]advice.Text, error) {
 	all, _, err := Gather(ctx, c, scope)
 	return Sentences(all), err
 }
 
 // Sentences puts the result of Gather into words.
-func Sentences(all []Refusal) (sentences []string) {
+func Sentences(all []Refusal) (sentences []advice.Text) {
 	groups := groupBy(all, faultOf)
 	for _, group := range groups[:min(len(groups), maxListed)] {
 		total := sum(group)
@@ -79,9 +80,9 @@ func Sentences(all []Refusal) (sentences []string) {
 		text := fmt.Sprintf("Refused %s because %s; %s. To fix it, %s",
 			f.of(prose.Count(total.Count, f.noun())), total.Cause, details(group), total.Fix)
 		if total.Command == "" {
-			sentences = append(sentences, text+".")
+			sentences = append(sentences, advice.Text{text + "."})
 		} else {
-			sentences = append(sentences, text+": "+total.Command)
+			sentences = append(sentences, advice.Textf("%s: %s", text, total.Command))
 		}
 	}
 	if rest := len(groups) - maxListed; rest > 0 {
@@ -90,7 +91,7 @@ func Sentences(all []Refusal) (sentences []string) {
 			noun = "requests"
 		}
 		sentences = append(sentences,
-			fmt.Sprintf("This leaves out %s of refused %s.", prose.Count(rest, "older kind"), noun))
+			advice.Textf("This leaves out %s of refused %s.", prose.Count(rest, "older kind"), noun))
 	}
 	return sentences
 }

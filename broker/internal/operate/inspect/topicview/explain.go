@@ -17,6 +17,7 @@ import (
 	"gregor/broker/internal/operate/inspect/refusalview"
 	"gregor/broker/internal/operate/inspect/txnview"
 	"gregor/broker/internal/replication/replica"
+	"gregor/internal/problem/advice"
 	"gregor/internal/protocol"
 )
 
@@ -48,7 +49,8 @@ func Explain(ctx context.Context, c relay.Caller, q protocol.Subject) (protocol.
 	}
 
 	var held txnview.Report
-	var mirror, lost, refused []string
+	var lost []string
+	var mirror, refused []advice.Text
 	e, scope := protocol.TopicExplanation{Topic: q.Name}, txnview.Scope{Topics: []string{q.Name}, Partition: q.Partition}
 	if err := relay.Together(
 		func() error { return addPlans(ctx, &e, c, partitions) },
@@ -68,7 +70,7 @@ func Explain(ctx context.Context, c relay.Caller, q protocol.Subject) (protocol.
 	e.Transactions = held.Transactions
 	e.Silent = relay.JoinUnreachable(e.Silent, held.Silent)
 	summarize(&e, held)
-	e.Summary = slices.Concat(mirror, lost, refused, e.Summary)
+	e.Summary = slices.Concat(e.Advice.AddAll(mirror), lost, e.Advice.AddAll(refused), e.Summary)
 	return e, nil
 }
 
@@ -77,10 +79,12 @@ func explainMissing(ctx context.Context, c relay.Caller, topic string) (protocol
 	refused, _, _ := refusalview.Gather(ctx, c, refusalview.Scope{Topic: topic})
 	// Writes were refused before the topic was deleted.
 	refused = slices.DeleteFunc(refused, func(r refusalview.Refusal) bool { return r.Request == "" })
-	return protocol.TopicExplanation{
-		Topic: topic, Summary: append(refusalview.Sentences(refused), "The topic does not exist."),
+	e := protocol.TopicExplanation{
+		Topic:      topic,
 		Partitions: []protocol.PartitionPlan{}, Transactions: []protocol.Transaction{}, Silent: []relay.Unreachable{},
-	}, len(refused) > 0
+	}
+	e.Summary = append(e.Advice.AddAll(refusalview.Sentences(refused)), "The topic does not exist.")
+	return e, len(refused) > 0
 }
 
 // chooseLargest returns the partitions to explain, and counts the others as omitted.
@@ -128,7 +132,8 @@ const maxWarnings = 3
 
 // summarize puts what is wrong first, then what happens next, then the rules.
 func summarize(e *protocol.TopicExplanation, held txnview.Report) {
-	e.Summary = warningsOf(e)
+	e.Summary = e.Advice.AddAll(warningsOf(e))
+	e.Advice = append(e.Advice, held.Advice...)
 	if len(held.Transactions) > 0 {
 		e.Summary = append(e.Summary, held.Summary...)
 	}
@@ -154,25 +159,26 @@ func summarize(e *protocol.TopicExplanation, held txnview.Report) {
 }
 
 // warningsOf returns the first warnings of the partitions, each of them once.
-func warningsOf(e *protocol.TopicExplanation) (sentences []string) {
-	var order []string
+func warningsOf(e *protocol.TopicExplanation) (sentences []advice.Text) {
+	var order []advice.Text
 	partitions := make(map[string][]int32)
 	for _, p := range e.Partitions {
 		for _, w := range p.Warnings {
 			if partitions[w] = append(partitions[w], p.Partition); len(partitions[w]) == 1 {
-				order = append(order, w)
+				order = append(order, p.Advice.For(w))
 			}
 		}
 	}
 	for _, w := range order[:min(len(order), maxWarnings)] {
-		subject := fmt.Sprintf("Partition %d", partitions[w][0])
-		if others := len(partitions[w]) - 1; others > 0 {
+		concerned := partitions[w.String()]
+		subject := fmt.Sprintf("Partition %d", concerned[0])
+		if others := len(concerned) - 1; others > 0 {
 			subject += " and " + prose.Count(others, "other")
 		}
-		sentences = append(sentences, subject+": "+w)
+		sentences = append(sentences, advice.Textf("%s: %s", subject, w))
 	}
 	if rest := len(order) - maxWarnings; rest > 0 {
-		sentences = append(sentences, fmt.Sprintf("The partitions have %s.", prose.Count(rest, "more warning")))
+		sentences = append(sentences, advice.Textf("The partitions have %s.", prose.Count(rest, "more warning")))
 	}
 	return sentences
 }

@@ -2,7 +2,6 @@ package topicview
 
 import (
 	"context"
-	"fmt"
 	"math"
 	"slices"
 
@@ -16,6 +15,7 @@ import (
 	"gregor/broker/internal/operate/inspect/configview"
 	"gregor/broker/internal/replication/replica"
 	"gregor/broker/internal/storage/maintenance"
+	"gregor/internal/problem/advice"
 	"gregor/internal/protocol"
 	"gregor/log"
 )
@@ -56,7 +56,7 @@ func newPlan(partition, leader int32) protocol.PartitionPlan {
 }
 
 func warn(p *protocol.PartitionPlan, format string, args ...any) {
-	p.Warnings = append(p.Warnings, fmt.Sprintf(format, args...))
+	p.Warnings = append(p.Warnings, p.Advice.Addf(format, args...))
 }
 
 // plan explains one partition, and lists at most limit of its segments.
@@ -75,7 +75,8 @@ func (l *local) plan(
 	}
 	n := narrator{Forecast: f, limits: maintenance.Limits(f.Config), settings: settings, now: l.Now().UnixMilli()}
 	if losses := p.Log.Losses(); len(losses) > 0 {
-		warn(&plan, "Its %s. Put the files back or accept the loss, as gregor health describes.", log.DescribeLosses(losses))
+		warn(&plan, "Its %s. Put the files back or accept the loss, as %s describes.",
+			log.DescribeLosses(losses), advice.Command("health"))
 	}
 	n.addWarnings(&plan)
 	if err := l.Archiver.Problem(p); err != nil {

@@ -8,6 +8,7 @@ import (
 	"gregor/broker/internal/core/prose"
 	"gregor/broker/internal/core/setting"
 	"gregor/broker/internal/storage/maintenance"
+	"gregor/internal/problem/advice"
 	"gregor/internal/protocol"
 	"gregor/internal/protocol/topickey"
 	"gregor/log"
@@ -22,7 +23,7 @@ func (n *narrator) addWarnings(p *protocol.PartitionPlan) {
 	}
 	if n.Paused {
 		warn(p, "Retention and compaction are paused until the broker has read all settings from the cluster's metadata, "+
-			"or until you repeat a lost change that gregor health names.")
+			"or until you repeat a lost change that %s names.", advice.Command("health"))
 	}
 	if n.Failure != nil {
 		warn(p, "The last retention check failed: %v.", n.Failure)
@@ -34,7 +35,8 @@ func (n *narrator) addWarnings(p *protocol.PartitionPlan) {
 		case maintenance.CompactionFailed:
 			warn(p, "The last compaction failed, and will be tried again: %v.", c.Failure)
 		case maintenance.CompactionDamaged:
-			warn(p, "Compaction has stopped: %v. gregor cluster scrub repairs it, or says what to do.", c.Failure)
+			warn(p, "Compaction has stopped: %v. %s repairs it, or says what to do.",
+				c.Failure, advice.Command("cluster scrub"))
 		}
 	}
 	future := func(s log.SegmentForecast) bool {

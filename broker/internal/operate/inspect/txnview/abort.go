@@ -78,7 +78,7 @@ func PlanAbortHanging(ctx context.Context, c relay.Caller, topic string, partiti
 	p, err := describeProducer(ctx, c, t)
 	warnings := []string{}
 	if t.MayBeCommitted() {
-		warnings = append(warnings, protocol.MayBeCommittedWarning)
+		warnings = append(warnings, protocol.MayBeCommittedWarning().String())
 	}
 	return Abort{
 		Transaction: t, Warnings: warnings, hanging: p,

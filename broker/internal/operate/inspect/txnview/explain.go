@@ -15,6 +15,7 @@ import (
 	"gregor/broker/internal/core/prose"
 	"gregor/broker/internal/core/relay"
 	"gregor/broker/internal/operate/inspect/refusalview"
+	"gregor/internal/problem/advice"
 )
 
 // explainAll reports on all transactions that hold something back, and on all transactional ids that were refused.
@@ -27,17 +28,17 @@ func explainAll(ctx context.Context, c relay.Caller) (Report, error) {
 func withRefusals(
 	ctx context.Context, c relay.Caller, scope refusalview.Scope, report func() (Report, error),
 ) (r Report, err error) {
-	var refused []string
+	var refused []advice.Text
 	err = relay.Together(
 		func() (err error) { r, err = report(); return err },
 		func() (err error) { refused, err = refusalview.Explain(ctx, c, scope); return err },
 	)
 	if len(refused) > 0 && errors.Is(err, kerr.TransactionalIDNotFound) { // that may be because its producer is refused
 		r = newSearch(c).report(nil)
-		r.Summary = append(refused, "The transactional id has no state yet.")
+		r.Summary = append(r.Advice.AddAll(refused), "The transactional id has no state yet.")
 		return r, nil
 	}
-	r.Summary = append(r.Summary, refused...)
+	r.Summary = append(r.Summary, r.Advice.AddAll(refused)...)
 	return r, err
 }
 

@@ -70,6 +70,9 @@ func ask[In, Out any](ctx context.Context, s *search, q relay.Question[In, Out],
 
 func (s *search) report(transactions []Transaction) Report {
 	r := Report{Transactions: append([]Transaction{}, transactions...), Truncated: s.truncated}
+	for _, t := range transactions[:min(len(transactions), maxSentences)] {
+		r.Advice.Add(t.Advice.For(t.Text))
+	}
 	r.Silent = []relay.Unreachable{}
 	for _, broker := range slices.Sorted(maps.Keys(s.silent)) {
 		r.Silent = append(r.Silent, s.silent[broker])
@@ -280,7 +283,7 @@ func (p pin) transaction(status Status) Transaction {
 	}
 	if status == Hanging {
 		t.Command = abortHangingCommand(p)
-		t.Text = describeHanging(t, commitHangingCommand(p))
+		t.Text = t.Advice.Add(describeHanging(t, commitHangingCommand(p)))
 	} else {
 		t.Text = describeUncoordinated(t)
 	}

@@ -5,6 +5,7 @@ import (
 
 	"gregor/broker/internal/core/prose"
 	"gregor/broker/txn"
+	"gregor/internal/problem/advice"
 	"gregor/internal/protocol"
 )
 
@@ -93,7 +94,7 @@ func describeUncoordinated(t Transaction) string {
 		"It may be open or hanging: not every coordinator has answered.", t.ProducerID, held)
 }
 
-func describeHanging(t Transaction, commit string) string {
+func describeHanging(t Transaction, commit advice.Line) advice.Text {
 	idle := ""
 	if !t.Since.IsZero() {
 		idle = " Its latest record is " + prose.Duration(t.Age()) + " old."
@@ -105,7 +106,7 @@ func describeHanging(t Transaction, commit string) string {
 			"committed. Once all brokers are upgraded, it ends by itself if __transaction_state still has its outcome.",
 			t.ProducerEpoch)
 	}
-	return fmt.Sprintf("A hanging transaction of producer %d holds back %s.%s %s "+
+	return advice.Textf("A hanging transaction of producer %d holds back %s.%s %s "+
 		"If it stays, find out from the application how it ended. Unless it was committed, abort it. "+
 		"If it was committed, run: %s", t.ProducerID, heldRecords(t), idle, cause, commit)
 }

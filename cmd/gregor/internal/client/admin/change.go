@@ -78,7 +78,7 @@ func (s *Session) Execute(ctx context.Context, change Change) error {
 		if !ask {
 			change.Show(p)
 		}
-		p.Advicef("%s", outcome)
+		p.Linef("%s", outcome)
 	})
 }
 

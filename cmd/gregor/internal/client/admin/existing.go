@@ -12,6 +12,7 @@ import (
 
 	"gregor/cmd/gregor/internal/term/terminal"
 	changes "gregor/internal/admin"
+	"gregor/internal/problem/advice"
 )
 
 // The keys of a Mismatch that are no settings.
@@ -101,8 +102,9 @@ func (s *Session) mismatches(ctx context.Context, t changes.NewTopic) (found []M
 }
 
 // describeMismatches lists those of one topic, and the commands that remove them.
-func describeMismatches(found []Mismatch) string {
-	var texts, commands []string
+func describeMismatches(found []Mismatch) advice.Text {
+	var texts []string
+	var commands []advice.Line
 	for _, m := range found {
 		texts = append(texts, m.String())
 		value, _ := strconv.Atoi(m.Value)
@@ -111,14 +113,14 @@ func describeMismatches(found []Mismatch) string {
 		case m.Key == partitionsKey && wanted < value:
 			texts[len(texts)-1] += " (a topic cannot shrink)"
 		case m.Key == replicasKey:
-			commands = append(commands, "gregor topic replicas")
-		case !slices.Contains(commands, "gregor topic alter"):
-			commands = append(commands, "gregor topic alter")
+			commands = append(commands, advice.Command("topic replicas"))
+		case !slices.Contains(commands, advice.Command("topic alter")):
+			commands = append(commands, advice.Command("topic alter"))
 		}
 	}
 	text := strings.Join(texts, ", and ")
-	if len(commands) > 0 {
-		text += "; change it with " + strings.Join(commands, " and ")
+	if len(commands) == 0 {
+		return advice.Text{text}
 	}
-	return text
+	return advice.Textf("%s; change it with %s", text, advice.Join(commands, " and "))
 }

@@ -98,10 +98,14 @@ func (s *Session) Print(result any, text func(*terminal.Page)) error {
 	})
 }
 
-// Warnf writes one line to standard error.
+// Advicef returns the result of advice.Textf, with ConnectionFlags in its commands.
+func (s *Session) Advicef(format string, args ...any) string {
+	return advice.Textf(format, args...).With(s.ConnectionFlags)
+}
+
+// Warnf writes the result of Advicef to standard error, as one line.
 func (s *Session) Warnf(format string, args ...any) {
-	text := advice.Connect(fmt.Sprintf(format, args...), s.ConnectionFlags)
-	fmt.Fprintln(s.Err, "gregor: warning: "+terminal.Escape(text))
+	fmt.Fprintln(s.Err, "gregor: warning: "+terminal.Escape(s.Advicef(format, args...)))
 }
 
 // BrokerError returns the error of a response with the broker's own message, which says more than the general

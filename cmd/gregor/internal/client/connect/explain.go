@@ -18,6 +18,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"gregor/cmd/gregor/internal/client/connect/clientconfig"
+	"gregor/internal/problem/advice"
 )
 
 // ErrNoBroker marks a failure to connect that waiting may cure, unlike a wrong password or certificate.
@@ -122,12 +123,12 @@ func (o *Options) Explain(err error) error {
 		return UnsupportedError("a request of this command")
 	}
 	if errors.Is(err, kerr.LeaderNotAvailable) {
-		return errors.New("a partition has no leader; gregor health shows which")
+		return advice.Errorf("a partition has no leader; %s shows which", advice.Command("health"))
 	}
 	if errors.As(err, new(*kgo.ErrFirstReadEOF)) { // the library suspects TLS or SASL, but a connection has worked
-		return errors.New("a broker has closed a new connection, as it does above max.connections or " +
-			"max.connections.per.ip, while it stops, or if it advertises a listener with another security protocol; " +
-			"see gregor health and the broker's log")
+		return advice.Errorf("a broker has closed a new connection, as it does above max.connections or "+
+			"max.connections.per.ip, while it stops, or if it advertises a listener with another security protocol; "+
+			"see %s and the broker's log", advice.Command("health"))
 	}
 	if !isTimeout(err) && !errors.As(err, new(*net.OpError)) {
 		return err
@@ -141,7 +142,8 @@ func (o *Options) Explain(err error) error {
 			"service that ignores this request", name)
 	}
 	if isTimeout(err) {
-		return errors.New("the cluster did not respond in time; try gregor health, or a longer --timeout")
+		return advice.Errorf("the cluster did not respond in time; try %s, or a longer --timeout",
+			advice.Command("health"))
 	}
 	return err
 }

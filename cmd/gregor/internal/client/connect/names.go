@@ -16,6 +16,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 
 	"gregor/cmd/gregor/internal/term/usage"
+	"gregor/internal/problem/advice"
 )
 
 // completionTimeout keeps the shell responsive when the cluster is not.
@@ -30,7 +31,8 @@ func Topic(ctx context.Context, admin *kadm.Client, name string) (kadm.TopicDeta
 	topics, err := admin.ListTopicsWithInternal(ctx, name)
 	err = cmp.Or(err, topics.Error())
 	if errors.Is(err, kerr.UnknownTopicOrPartition) {
-		return kadm.TopicDetail{}, unknownTopicError{name, usage.Suggest(name, topicNames(ctx, admin))}
+		hint := advice.Textf(" (%s shows the topics)", advice.Command("topic list"))
+		return kadm.TopicDetail{}, &unknownTopicError{name, usage.SuggestOr(name, topicNames(ctx, admin), hint)}
 	}
 	if err != nil {
 		return kadm.TopicDetail{}, TopicError(name, err)
@@ -47,14 +49,18 @@ func TopicError(name string, err error) error {
 	return fmt.Errorf("topic %q: %w", name, err)
 }
 
-type unknownTopicError struct{ name, suggestion string }
-
-func (e unknownTopicError) Error() string {
-	return fmt.Sprintf("topic %q does not exist%s",
-		e.name, cmp.Or(e.suggestion, " (gregor topic list shows the topics)"))
+type unknownTopicError struct {
+	name string
+	hint advice.Text
 }
 
-func (unknownTopicError) Unwrap() error { return kerr.UnknownTopicOrPartition }
+func (e *unknownTopicError) Text() advice.Text {
+	return advice.Textf("topic %q does not exist%s", e.name, e.hint)
+}
+
+func (e *unknownTopicError) Error() string { return e.Text().String() }
+
+func (*unknownTopicError) Unwrap() error { return kerr.UnknownTopicOrPartition }
 
 // CompleteTopics is a cobra.CompletionFunc for topic names.
 func (o *Options) CompleteTopics(c *cobra.Command, _ []string, prefix string) ([]string, cobra.ShellCompDirective) {

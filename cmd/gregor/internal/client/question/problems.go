@@ -40,8 +40,13 @@ func askProblems(ctx context.Context, broker kmsg.Requestor, name, question stri
 	}
 	for i := range problems {
 		p := &problems[i]
-		for _, text := range []*string{&p.Cause, &p.Detail, &p.Fix, &p.Command} {
+		for _, text := range []*string{&p.Cause, &p.Detail, &p.Fix, (*string)(&p.Command)} {
 			*text = terminal.Escape(*text)
+		}
+		for _, pieces := range p.Advice {
+			for j := range pieces {
+				pieces[j] = terminal.Escape(pieces[j])
+			}
 		}
 	}
 	return problems

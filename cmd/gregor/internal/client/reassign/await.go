@@ -15,6 +15,7 @@ import (
 	changes "gregor/internal/admin"
 	"gregor/internal/admin/placement"
 	"gregor/internal/limits/backoff"
+	"gregor/internal/problem/advice"
 )
 
 // Small moves finish at once, and large ones should not load the controller.
@@ -59,15 +60,15 @@ func await(ctx context.Context, s *admin.Session, moves []placement.Move) error 
 	}
 	defer w.closeBar()
 	if !s.ErrIsTerminal {
-		fmt.Fprintf(s.Err, "waiting for %s; gregor cluster status%s shows the progress\n",
-			terminal.Count(len(moves), "move"), s.ConnectionFlags)
+		fmt.Fprintln(s.Err, s.Advicef("waiting for %s; %s shows the progress",
+			terminal.Count(len(moves), "move"), advice.Command("cluster status")))
 	}
 	return poll(ctx, func() (bool, error) {
 		done, err := admin.Within(ctx, s, w.check)
 		if err == nil || ctx.Err() != nil || errors.Is(err, kerr.ClusterAuthorizationFailed) {
 			return done, err
 		}
-		w.warn(fmt.Sprintf("still waiting: %v", s.Connection.Explain(err)))
+		w.warn(s.Advicef("still waiting: %v", s.Connection.Explain(err)))
 		return false, nil
 	})
 }
@@ -84,7 +85,7 @@ func (w *watcher) check(ctx context.Context) (done bool, err error) {
 	if err != nil {
 		return false, err
 	}
-	w.warn(obstacle(c, running))
+	w.warn(w.obstacle(c, running))
 	if w.ErrIsTerminal {
 		copied, total := c.Usage(ctx, w.Session, running).Sizes.Progress(running...)
 		w.draw(len(running), total-copied, total)
@@ -93,10 +94,11 @@ func (w *watcher) check(ctx context.Context) (done bool, err error) {
 }
 
 // obstacle says why a move cannot finish, or returns "".
-func obstacle(c *topology.Cluster, running []placement.Move) string {
+func (w *watcher) obstacle(c *topology.Cluster, running []placement.Move) string {
 	for _, m := range running {
 		if i := slices.IndexFunc(m.To, func(id int32) bool { return !c.IsUp(id) }); i >= 0 {
-			return fmt.Sprintf("moves wait for broker %d, which is down; start it, or run gregor cluster cancel", m.To[i])
+			return w.Advicef("moves wait for broker %d, which is down; start it, or run %s",
+				m.To[i], advice.Command("cluster cancel"))
 		}
 	}
 	return ""

@@ -12,6 +12,7 @@ import (
 	"gregor/cmd/gregor/internal/term/terminal"
 	changes "gregor/internal/admin"
 	"gregor/internal/admin/placement"
+	"gregor/internal/problem/advice"
 )
 
 // dirMoveAttempts allows for a move that finishes while the broker lists its directories, and so looks like a failure.
@@ -57,9 +58,8 @@ func (d DirDrain) Run(ctx context.Context, plan *DirPlan) error {
 	if ctx.Err() != nil {
 		err = errors.New("interrupted")
 	}
-	return fmt.Errorf("%v\n%s stays cordoned, and moves that have started go on; run the same command again to finish, "+
-		"or gregor cluster cancel",
-		d.Connection.Explain(err), d.Dir)
+	return advice.Errorf("%v\n%s stays cordoned, and moves that have started go on; run the same command again to "+
+		"finish, or %s", d.Connection.Explain(err), d.Dir, advice.Command("cluster cancel"))
 }
 
 // move plans again after each round, because a partition may have been created before the cordon took effect.
@@ -79,7 +79,8 @@ func (d DirDrain) move(ctx context.Context, plan *DirPlan) error {
 				continue
 			}
 			if attempts[m.ID] == dirMoveAttempts {
-				return false, fmt.Errorf("broker %d does not move %v; its log or gregor health names the cause", d.Broker, m.ID)
+				return false, advice.Errorf("broker %d does not move %v; its log or %s names the cause",
+					d.Broker, m.ID, advice.Command("health"))
 			}
 			attempts[m.ID]++
 			if err := changes.StartDirMove(ctx, d.Transport(), d.Broker, m.ID, m.To); err != nil {
@@ -111,8 +112,8 @@ func (d DirDrain) verify(ctx context.Context) error {
 	}
 	for _, p := range c.Partitions {
 		if slices.Contains(p.Replicas, d.Broker) && !plan.listed[p.ID] {
-			return fmt.Errorf("%v is not open on broker %d and may still be in %s; unless it is being created or deleted, "+
-				"repair it as gregor health describes", p.ID, d.Broker, d.Dir)
+			return advice.Errorf("%v is not open on broker %d and may still be in %s; unless it is being created or "+
+				"deleted, repair it as %s describes", p.ID, d.Broker, d.Dir, advice.Command("health"))
 		}
 	}
 	return nil

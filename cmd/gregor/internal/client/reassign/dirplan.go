@@ -11,6 +11,7 @@ import (
 
 	changes "gregor/internal/admin"
 	"gregor/internal/admin/placement"
+	"gregor/internal/problem/advice"
 )
 
 // DirMove moves a replica to another log directory of its broker.
@@ -89,7 +90,8 @@ func findDir(dirs []changes.LogDir, path string) (*changes.LogDir, error) {
 		case d.Path != path:
 			paths = append(paths, d.Path)
 		case d.Offline:
-			return nil, fmt.Errorf("%s is offline, so nothing can be copied from it; gregor health names the cause", path)
+			return nil, advice.Errorf("%s is offline, so nothing can be copied from it; %s names the cause",
+				path, advice.Command("health"))
 		default:
 			return &d, nil
 		}

@@ -13,6 +13,7 @@ import (
 	"gregor/cmd/gregor/internal/term/terminal"
 	changes "gregor/internal/admin"
 	"gregor/internal/admin/placement"
+	"gregor/internal/problem/advice"
 )
 
 // electionAttempts allows for a gregor controller, which times an election out while the followers lack records that
@@ -42,8 +43,9 @@ func Elect(ctx context.Context, s *admin.Session, how kadm.ElectLeadersHow, part
 		}
 	}
 	if len(failures) > 0 {
-		return fmt.Errorf("%d of %s failed, such as %w; see gregor cluster status, then run gregor cluster elect again",
-			len(failures), terminal.Count(len(partitions), "election"), failures[0])
+		return advice.Errorf("%d of %s failed, such as %w; see %s, then run %s again", len(failures),
+			terminal.Count(len(partitions), "election"), failures[0], advice.Command("cluster status"),
+			advice.Command("cluster elect"))
 	}
 	return nil
 }
@@ -62,7 +64,8 @@ func electOnce(
 	case err == nil:
 		return results, nil
 	case ctx.Err() != nil:
-		return nil, errors.New("interrupted; some leaders may have changed, and gregor cluster elect does the rest")
+		return nil, advice.Errorf("interrupted; some leaders may have changed, and %s does the rest",
+			advice.Command("cluster elect"))
 	}
 	return nil, admin.Unsupported(err, "leader elections", "2.4")
 }

@@ -9,6 +9,7 @@ import (
 	"gregor/cmd/gregor/internal/term/terminal"
 	changes "gregor/internal/admin"
 	"gregor/internal/admin/placement"
+	"gregor/internal/problem/advice"
 )
 
 // Run carries out the stages of a plan one after the other, and returns when the last has finished. If rate is not 0,
@@ -70,13 +71,13 @@ func unfinished(ctx context.Context, s *admin.Session, err error, rate Rate, uns
 	if ctx.Err() != nil {
 		err = errors.New("interrupted")
 	}
-	advice := "moves that are in progress go on in the cluster; gregor cluster wait follows them, " +
-		"and gregor cluster cancel takes them back"
+	var more string
 	if rate != 0 {
-		advice += "\nthe throttle stays until one of the two removes it"
+		more += "\nthe throttle stays until one of the two removes it"
 	}
 	if unstarted > 0 {
-		advice += fmt.Sprintf("\n%s did not start; run this command again afterwards", terminal.Count(unstarted, "move"))
+		more += fmt.Sprintf("\n%s did not start; run this command again afterwards", terminal.Count(unstarted, "move"))
 	}
-	return fmt.Errorf("%w\n%s", s.Connection.Explain(err), advice)
+	return advice.Errorf("%w\nmoves that are in progress go on in the cluster; %s follows them, and %s takes them back%s",
+		s.Connection.Explain(err), advice.Command("cluster wait"), advice.Command("cluster cancel"), more)
 }

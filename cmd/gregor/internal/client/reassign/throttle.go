@@ -9,6 +9,7 @@ import (
 	"gregor/cmd/gregor/internal/client/topology"
 	changes "gregor/internal/admin"
 	"gregor/internal/admin/placement"
+	"gregor/internal/problem/advice"
 )
 
 // Rate is the value of --throttle: bytes per second for each broker, or 0 for no limit.
@@ -49,8 +50,8 @@ func Unthrottle(ctx context.Context, s *admin.Session) (removed bool, err error)
 		removed, err = changes.Unthrottle(ctx, s.Transport(), running)
 	}
 	if err != nil {
-		return false, fmt.Errorf("removing the throttle: %w; run gregor cluster wait to try again",
-			s.Connection.Explain(err))
+		return false, advice.Errorf("removing the throttle: %w; run %s to try again",
+			s.Connection.Explain(err), advice.Command("cluster wait"))
 	}
 	return removed, nil
 }

@@ -3,7 +3,6 @@ package topology
 import (
 	"cmp"
 	"context"
-	"errors"
 	"fmt"
 	"maps"
 	"net"
@@ -16,6 +15,7 @@ import (
 
 	"gregor/cmd/gregor/internal/client/admin"
 	"gregor/internal/admin/placement"
+	"gregor/internal/problem/advice"
 )
 
 // Cluster is the metadata of a cluster.
@@ -95,7 +95,8 @@ func LoadForPlan(ctx context.Context, s *admin.Session) (*Cluster, error) {
 		return nil, err
 	}
 	if resp.ControllerID < 0 {
-		return nil, errors.New("the cluster has no controller; gregor cluster status shows what is missing")
+		return nil, advice.Errorf("the cluster has no controller; %s shows what is missing",
+			advice.Command("cluster status"))
 	}
 	c, err := load(ctx, s.Client.Broker(int(resp.ControllerID)))
 	if err != nil {

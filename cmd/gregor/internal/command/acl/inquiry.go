@@ -21,8 +21,8 @@ import (
 	"gregor/internal/protocol"
 )
 
-var errNotGregor = errors.New("only a gregor broker can answer this; with Apache Kafka, use gregor security acl list " +
-	"and the broker's kafka-authorizer.log")
+var errNotGregor = advice.Errorf("only a gregor broker can answer this; with Apache Kafka, use %s and the broker's "+
+	"kafka-authorizer.log", advice.Command("security acl list"))
 
 // inquire asks one broker, and decodes its answer.
 func inquire(ctx context.Context, s *admin.Session, broker int32, tag uint32, about acls.Rule, answer any) error {
@@ -113,7 +113,7 @@ func explain(ctx context.Context, s *admin.Session, questions []acls.Rule) (all 
 			return nil, err
 		}
 		if !e.Allowed && !e.DeniedByACL {
-			e.Fix = addCommandLine(q) + s.ConnectionFlags
+			e.Fix = s.Advicef("%s", addCommandLine(q))
 		}
 		all = append(all, e)
 	}
@@ -135,11 +135,12 @@ func (e *explanation) show(p *terminal.Page) {
 	if e.Fix != "" {
 		p.Linef("  to allow it: %s", e.Fix)
 	} else if e.DeniedByACL {
-		p.Advicef("  no other ACL can override that one; remove it with gregor security acl delete --deny")
+		p.Advicef("  no other ACL can override that one; remove it with %s",
+			advice.Command("security acl delete", "--deny"))
 	}
 }
 
-func addCommandLine(q acls.Rule) string {
+func addCommandLine(q acls.Rule) advice.Line {
 	args := []any{
 		"--user", strings.TrimPrefix(q.Principal, "User:"), "--operation", q.Operation.Word(), "--" + acls.FlagOf(q.Type).Name,
 	}

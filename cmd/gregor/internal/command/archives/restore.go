@@ -191,7 +191,7 @@ func (r *restorer) unfinished(cause error, complete, all int, last restored) err
 	if errors.Is(cause, context.Canceled) {
 		cause = errors.New("interrupted")
 	}
-	return fmt.Errorf("%v\ntopic %q is incomplete, and keeps %s=true: %d of %s restored, and %s of partition %d. "+
+	return advice.Errorf("%v\ntopic %q is incomplete, and keeps %s=true: %d of %s restored, and %s of partition %d. "+
 		"Remove it with %s, and restore again", r.Connection.Explain(cause), r.topic, topickey.Restoring,
 		complete, terminal.Count(all, "partition"), terminal.Count(last.Records, "record"), last.Partition,
 		advice.Command("topic delete", advice.Operand(r.topic)))

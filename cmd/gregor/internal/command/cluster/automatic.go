@@ -13,6 +13,7 @@ import (
 	"gregor/cmd/gregor/internal/term/terminal"
 	"gregor/cmd/gregor/internal/term/usage"
 	"gregor/internal/admin/placement"
+	"gregor/internal/problem/advice"
 	"gregor/internal/protocol"
 )
 
@@ -141,16 +142,19 @@ func (a *automatic) show(p *terminal.Page) {
 	for _, b := range a.Absent {
 		if b.ReplaceInMs > 0 && !a.Paused {
 			p.Advicef("Unless broker %d returns, its replicas are rebuilt in %v if another broker can take them. "+
-				"gregor cluster maintenance %[1]d prevents that.", b.Broker, time.Duration(b.ReplaceInMs/1000+1)*time.Second)
+				"%s prevents that.", b.Broker, time.Duration(b.ReplaceInMs/1000+1)*time.Second,
+				advice.Command("cluster maintenance", b.Broker))
 		}
 	}
 	if a.isMoving() {
-		p.Advicef("Automatic moves: %d in progress, %d queued. gregor cluster pause starts no more.", len(a.Moves), a.Queued)
+		p.Advicef("Automatic moves: %d in progress, %d queued. %s starts no more.",
+			len(a.Moves), a.Queued, advice.Command("cluster pause"))
 	}
 	if a.Waiting != "" {
-		p.Advicef("Automatic moves wait: %s.", terminal.Escape(a.Waiting))
+		p.Linef("Automatic moves wait: %s.", terminal.Escape(a.Waiting))
 	}
 	for _, id := range a.Drained {
-		p.Advicef("Broker %d was drained, so automatic moves give it nothing. gregor cluster maintenance %[1]d --end changes that.", id)
+		p.Advicef("Broker %d was drained, so automatic moves give it nothing. %s changes that.",
+			id, advice.Command("cluster maintenance", id, "--end"))
 	}
 }

@@ -64,7 +64,7 @@ func brokerArgs(ids *[]int32) cobra.PositionalArgs {
 func parseBrokerID(arg string) (int32, error) {
 	id, err := strconv.ParseUint(arg, 10, 31)
 	if err != nil {
-		return 0, fmt.Errorf("%q is not the ID of a broker; gregor cluster status lists them", arg)
+		return 0, advice.Errorf("%q is not the ID of a broker; %s lists them", arg, advice.Command("cluster status"))
 	}
 	return int32(id), nil
 }
@@ -84,19 +84,19 @@ func (m *mover) drain(ctx context.Context, ids []int32) error {
 	}
 	moves, err := placement.Drain(m.brokers, m.partitions, ids)
 	if few, ok := errors.AsType[*placement.TooFewBrokersError](err); ok {
-		fix := "start another broker first"
+		fix := advice.Text{"start another broker first"}
 		if few.Brokers > 0 {
-			fix += ", or lower the replication factor with " +
-				advice.Command("topic replicas", few.Brokers, advice.Operand(few.Topic))
+			fix = advice.Textf("%s, or lower the replication factor with %s",
+				fix, advice.Command("topic replicas", few.Brokers, advice.Operand(few.Topic)))
 		}
-		return fmt.Errorf("topic %q has %s, but only %s would be left; %s",
+		return advice.Errorf("topic %q has %s, but only %s would be left; %s",
 			few.Topic, terminal.Count(few.Replicas, "replica"), terminal.Count(few.Brokers, "running broker"), fix)
 	}
 	if err != nil {
 		return err
 	}
 	quorum, _ := m.cluster.ReadQuorum(ctx, m.Session) // only for advice
-	change, err := m.change(ctx, moves, drained(m.cluster, quorum, ids))
+	change, err := m.change(ctx, moves, m.drained(quorum, ids))
 	if err != nil {
 		return err
 	}
@@ -104,7 +104,7 @@ func (m *mover) drain(ctx context.Context, ids []int32) error {
 }
 
 // drained says what is left to do after a drain. It must not advise stopping so many voters that the majority is lost.
-func drained(c *topology.Cluster, q *topology.Quorum, ids []int32) string {
+func (m *mover) drained(q *topology.Quorum, ids []int32) string {
 	noun, pronoun := "broker", "it"
 	if len(ids) > 1 {
 		noun, pronoun = "brokers", "them"
@@ -113,7 +113,7 @@ func drained(c *topology.Cluster, q *topology.Quorum, ids []int32) string {
 	var stopping int // voters that are up
 	if q != nil {
 		for _, id := range ids {
-			if c.IsUp(id) && slices.Contains(q.Voters(), id) {
+			if m.cluster.IsUp(id) && slices.Contains(q.Voters(), id) {
 				stopping++
 			}
 		}
@@ -122,11 +122,11 @@ func drained(c *topology.Cluster, q *topology.Quorum, ids []int32) string {
 				pronoun)
 		}
 	}
-	if slices.ContainsFunc(ids, c.IsUp) {
+	if slices.ContainsFunc(ids, m.cluster.IsUp) {
 		done += fmt.Sprintf(" Stop %s now, or new topics will be placed on %[1]s.", pronoun)
 	}
 	if q != nil {
-		done += fmt.Sprintf(" Then take %s out of the quorum with gregor cluster remove.", pronoun)
+		done += m.Advicef(" Then take %s out of the quorum with %s.", pronoun, advice.Command("cluster remove"))
 	}
 	return done
 }

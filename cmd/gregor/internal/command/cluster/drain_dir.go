@@ -42,7 +42,7 @@ func (m *mover) drainDir(ctx context.Context, ids []int32, dir string) error {
 		Question: fmt.Sprintf("Cordon %s and move %s?", drain.Dir, terminal.Count(len(plan.Moves), "partition")),
 		Apply:    func(ctx context.Context) error { return drain.Run(ctx, plan) },
 		Long:     true,
-		Done:     dirDrained(drain, plan.Cordoned),
+		Done:     m.Advicef("%s", dirDrained(drain, plan.Cordoned)),
 	})
 }
 
@@ -60,13 +60,13 @@ func showDirMoves(p *terminal.Page, moves []reassign.DirMove) {
 }
 
 // dirDrained says what is left to do. The cordon ends last, because the empty directory would get every new partition.
-func dirDrained(d reassign.DirDrain, stillCordoned []string) string {
-	uncordon := "--unset " + changes.CordonKey
+func dirDrained(d reassign.DirDrain, stillCordoned []string) advice.Text {
+	uncordon := []any{"--broker", d.Broker, "--unset", changes.CordonKey}
 	if len(stillCordoned) > 0 {
-		uncordon = advice.Word(changes.CordonKey + "=" + strings.Join(stillCordoned, ","))
+		uncordon = []any{"--broker", d.Broker, changes.CordonKey + "=" + strings.Join(stillCordoned, ",")}
 	}
-	return fmt.Sprintf("%s is cordoned and has no replicas. To remove it, stop the broker. If it holds the metadata, "+
+	return advice.Textf("%s is cordoned and has no replicas. To remove it, stop the broker. If it holds the metadata, "+
 		"gregor-meta.db or gregor-quorum, copy the whole directory to a disk that stays, and set metadata.log.dir to "+
-		"the copy. Take it out of log.dirs and metadata.log.dir, and start the broker. Then end the cordon with "+
-		"gregor config set --broker %d %s", d.Dir, d.Broker, uncordon)
+		"the copy. Take it out of log.dirs and metadata.log.dir, and start the broker. Then end the cordon with %s",
+		d.Dir, advice.Command("config set", uncordon...))
 }

@@ -15,6 +15,7 @@ import (
 	"gregor/cmd/gregor/internal/term/usage"
 	changes "gregor/internal/admin"
 	"gregor/internal/admin/placement"
+	"gregor/internal/problem/advice"
 )
 
 // election is a partition with the leader that the controller is expected to choose.
@@ -58,7 +59,8 @@ can be brought back in time.`,
 	c.Args = func(c *cobra.Command, args []string) error {
 		switch {
 		case e.unclean && len(args) == 0:
-			return errors.New("--unclean can lose records, so name the topics; gregor cluster status shows them")
+			return advice.Errorf("--unclean can lose records, so name the topics; %s shows them",
+				advice.Command("cluster status"))
 		case e.leader < -1 || e.leader >= 0 && !e.unclean:
 			return errors.New("--leader needs --unclean and the ID of a broker")
 		case len(e.partitions) > 0 && len(args) != 1:

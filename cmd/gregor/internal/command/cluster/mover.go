@@ -4,7 +4,6 @@ import (
 	"cmp"
 	"context"
 	"errors"
-	"fmt"
 	"slices"
 
 	"github.com/spf13/cobra"
@@ -17,6 +16,7 @@ import (
 	"gregor/cmd/gregor/internal/term/terminal"
 	changes "gregor/internal/admin"
 	"gregor/internal/admin/placement"
+	"gregor/internal/problem/advice"
 )
 
 const movingHelp = `
@@ -61,9 +61,9 @@ func (m *mover) load(ctx context.Context, excluded ...int32) (err error) {
 		return err
 	}
 	if len(running) > 0 {
-		return fmt.Errorf("the cluster is still busy with %s; run gregor cluster wait or gregor cluster cancel first, "+
-			"after gregor cluster pause if the moves are automatic",
-			terminal.Count(len(running), "move"))
+		return advice.Errorf("the cluster is still busy with %s; run %s or %s first, after %s if the moves are "+
+			"automatic", terminal.Count(len(running), "move"), advice.Command("cluster wait"),
+			advice.Command("cluster cancel"), advice.Command("cluster pause"))
 	}
 	m.usage = m.cluster.Usage(ctx, m.Session, nil)
 	for _, b := range m.cluster.Brokers {

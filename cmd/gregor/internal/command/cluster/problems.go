@@ -2,7 +2,6 @@ package cluster
 
 import (
 	"context"
-	"errors"
 	"fmt"
 	"slices"
 	"sync"
@@ -11,6 +10,7 @@ import (
 	"gregor/cmd/gregor/internal/client/question"
 	"gregor/cmd/gregor/internal/client/topology"
 	"gregor/internal/problem"
+	"gregor/internal/problem/advice"
 )
 
 // askProblems returns what the running brokers report about themselves.
@@ -65,7 +65,7 @@ func notUpError(c *topology.Cluster, b topology.Broker) error {
 	for _, p := range c.Partitions {
 		view.Add(problem.Partition{Replicas: p.Replicas, Leader: p.Leader})
 	}
-	return errors.New(view.Absence(b.ID).String())
+	return advice.Errorf("%s", view.Absence(b.ID))
 }
 
 // judge sets the verdict. Every problem that the metadata shows counts against it.
@@ -73,7 +73,9 @@ func (st *status) judge(reported []problem.Problem) {
 	derived, own := st.view.Problems(), problem.Join(reported)
 	st.List = problem.Join(derived, own)
 	v := own.Verdict(problem.ClusterStatus)
-	st.Problems = append([]string{}, slices.Concat(derived, v.Failures).Texts()...)
+	st.verdict = v
+	st.verdict.Failures = slices.Concat(derived, v.Failures)
+	st.Problems = append([]string{}, st.verdict.Failures.Texts()...)
 	st.Warnings, st.Notes = append(st.Warnings, v.Warnings.Texts()...), append(st.Notes, v.Notes.Texts()...)
 	switch {
 	case derived.Unavailable():

@@ -16,6 +16,7 @@ import (
 	"gregor/cmd/gregor/internal/term/terminal"
 	"gregor/cmd/gregor/internal/term/usage"
 	"gregor/internal/admin/consequence"
+	"gregor/internal/problem/advice"
 )
 
 func removeCommand(s *admin.Session) *cobra.Command {
@@ -92,8 +93,8 @@ func checkRemovable(c *topology.Cluster, q *topology.Quorum, id int32) error {
 	isPair := len(q.Members) == 2 && len(q.Voters()) == 2 // neither can stop without the loss of the majority
 	switch b, _ := c.Broker(id); {
 	case b.Replicas > 0:
-		return fmt.Errorf("node %d still has %s; run gregor cluster drain %[1]d first",
-			id, terminal.Count(b.Replicas, "replica"))
+		return advice.Errorf("node %d still has %s; run %s first",
+			id, terminal.Count(b.Replicas, "replica"), advice.Command("cluster drain", id))
 	case b.State == topology.Up && !isPair:
 		return fmt.Errorf("node %d is running; stop it first", id)
 	}
@@ -117,7 +118,7 @@ func unregister(ctx context.Context, broker kmsg.Requestor, id int32) error {
 		return err
 	}
 	if resp.ErrorCode == kerr.BrokerIDNotRegistered.Code {
-		return fmt.Errorf("the cluster has no node %d; gregor cluster status lists its nodes", id)
+		return advice.Errorf("the cluster has no node %d; %s lists its nodes", id, advice.Command("cluster status"))
 	}
 	return admin.BrokerError(kerr.ErrorForCode(resp.ErrorCode), *cmp.Or(resp.ErrorMessage, new("")))
 }

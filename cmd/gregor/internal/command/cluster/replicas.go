@@ -104,7 +104,7 @@ func (m *mover) warnOfMinISR(n int, topics []string, settings map[string]changes
 		m.Warnf("with 2 replicas, raising it stops writes whenever a broker is down; 3 replicas avoid that")
 	}
 	if len(own) < len(low) {
-		m.Warnf("to raise it: gregor config set %s=2", changes.MinISRKey)
+		m.Warnf("to raise it: %s", advice.Command("config set", changes.MinISRKey+"=2"))
 	}
 	switch {
 	case len(own) == 1:
@@ -114,6 +114,6 @@ func (m *mover) warnOfMinISR(n int, topics []string, settings map[string]changes
 	}
 }
 
-func raiseMinISR(topic string) string {
+func raiseMinISR(topic string) advice.Line {
 	return advice.Command("config set", changes.MinISRKey+"=2", "--topic", topic)
 }

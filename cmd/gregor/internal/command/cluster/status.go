@@ -3,9 +3,7 @@ package cluster
 import (
 	"cmp"
 	"context"
-	"fmt"
 	"slices"
-	"strings"
 	"sync"
 
 	"github.com/spf13/cobra"
@@ -19,6 +17,7 @@ import (
 	changes "gregor/internal/admin"
 	"gregor/internal/admin/placement"
 	"gregor/internal/problem"
+	"gregor/internal/problem/advice"
 )
 
 // The verdicts.
@@ -50,7 +49,8 @@ type status struct {
 	Automatic       *automatic           `json:"automatic_moves,omitempty"`
 	List            problem.List         `json:"problem_list"`
 
-	view *problem.Cluster
+	view    *problem.Cluster
+	verdict problem.Verdict // has Problems, Warnings and Notes with their commands
 }
 
 type brokerStatus struct {
@@ -94,7 +94,7 @@ Replicas that a move is still adding do not count as missing.`,
 			if err := s.Print(st, st.show); err != nil || len(st.Problems) == 0 {
 				return err
 			}
-			return fmt.Errorf("the cluster is %s\n%s", st.Verdict, strings.Join(st.Problems, "\n"))
+			return advice.Errorf("the cluster is %s\n%s", st.Verdict, advice.Join(st.verdict.Failures, "\n"))
 		}),
 	}
 }
@@ -230,15 +230,15 @@ func (st *status) show(p *terminal.Page) {
 	p.Linef("")
 	st.Automatic.show(p)
 	st.showAdvice(p)
-	for _, note := range st.Notes {
+	for _, note := range st.verdict.Notes {
 		p.Advicef("Note: %s", note)
 	}
-	for _, w := range st.Warnings {
-		isCommand := func(found problem.Problem) bool { return found.Command != "" && strings.HasSuffix(w, found.Command) }
-		if !slices.ContainsFunc(st.List, isCommand) { // a full stop would be copied with the command
-			w += "."
+	for _, w := range st.verdict.Warnings {
+		text, end := w.Text(), "."
+		if text[len(text)-1] == "" || w.CommandFollows() { // a full stop would be copied with the command
+			end = ""
 		}
-		p.Advicef("Warning: %s", w)
+		p.Advicef("Warning: %s%s", text, end)
 	}
 	switch st.Verdict {
 	case healthy:
@@ -299,14 +299,15 @@ func (st *status) showAdvice(p *terminal.Page) {
 	isMissing := func(b brokerStatus) bool { return b.State != topology.Up }
 	if st.Unreplicated > 0 && len(st.Brokers) > 1 && !slices.ContainsFunc(st.Brokers, isMissing) &&
 		!st.List.Has(problem.FewReplicas) {
-		p.Advicef("Only one replica: %s. Add more with gregor topic replicas %d.",
-			terminal.Count(st.Unreplicated, "partition"), min(len(st.Brokers), 3))
+		p.Advicef("Only one replica: %s. Add more with %s.",
+			terminal.Count(st.Unreplicated, "partition"), advice.Command("topic replicas", min(len(st.Brokers), 3)))
 	}
 	if st.NotPreferred > 0 {
-		p.Advicef("Not on the preferred leader: %s. Move the leaders back with gregor cluster elect.",
-			terminal.Count(st.NotPreferred, "partition"))
+		p.Advicef("Not on the preferred leader: %s. Move the leaders back with %s.",
+			terminal.Count(st.NotPreferred, "partition"), advice.Command("cluster elect"))
 	}
 	if len(st.ThrottledTopics) > 0 && !st.Automatic.isMoving() { // the controller removes its own throttle
-		p.Advicef("Throttled: %s. gregor cluster wait removes the throttle when no move is left.", list(st.ThrottledTopics))
+		p.Advicef("Throttled: %s. %s removes the throttle when no move is left.",
+			list(st.ThrottledTopics), advice.Command("cluster wait"))
 	}
 }

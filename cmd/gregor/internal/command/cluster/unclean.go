@@ -19,6 +19,7 @@ import (
 	changes "gregor/internal/admin"
 	"gregor/internal/admin/consequence"
 	"gregor/internal/admin/placement"
+	"gregor/internal/problem/advice"
 	"gregor/internal/protocol"
 )
 
@@ -93,7 +94,8 @@ func (e *elector) electUnclean(ctx context.Context, c *topology.Cluster, partiti
 func (e *elector) checkSameBrokers(ctx context.Context, planned *topology.Cluster) error {
 	now, err := topology.Survey(ctx, e.Session)
 	if err == nil && !slices.Equal(now.Running(), planned.Running()) {
-		err = errors.New("a broker has started or stopped meanwhile, so nothing was changed; run gregor repair again")
+		err = advice.Errorf("a broker has started or stopped meanwhile, so nothing was changed; run %s again",
+			advice.Command("repair"))
 	}
 	return err
 }
@@ -106,8 +108,8 @@ func (e *elector) offlinePartitions(c *topology.Cluster, partitions []topology.P
 		switch {
 		case c.IsUp(p.Leader):
 		case p.Leader >= 0:
-			return nil, fmt.Errorf("broker %d does not answer, but is still the leader of %v; "+
-				"try again when its session has expired and gregor cluster status shows it as down", p.Leader, p.ID)
+			return nil, advice.Errorf("broker %d does not answer, but is still the leader of %v; try again when its "+
+				"session has expired and %s shows it as down", p.Leader, p.ID, advice.Command("cluster status"))
 		case slices.ContainsFunc(p.Replicas, c.IsUp):
 			offline = append(offline, p)
 		default:
@@ -117,8 +119,8 @@ func (e *elector) offlinePartitions(c *topology.Cluster, partitions []topology.P
 	if len(hopeless) == 0 {
 		return offline, nil
 	}
-	err := fmt.Errorf("no replica of %s is running; start one of the brokers that gregor cluster status lists",
-		list(hopeless))
+	err := advice.Errorf("no replica of %s is running; start one of the brokers that %s lists",
+		list(hopeless), advice.Command("cluster status"))
 	if len(offline) == 0 {
 		return nil, err
 	}
@@ -233,10 +235,11 @@ func (e *elector) electNamed(ctx context.Context, controller, leader int32, part
 		for _, p := range t.Partitions {
 			id, err := placement.ID{Topic: t.Topic, Partition: p.Partition}, kerr.ErrorForCode(p.ErrorCode)
 			if errors.Is(err, kerr.ElectionNotNeeded) {
-				return fmt.Errorf("%v got a leader meanwhile, and keeps it; see gregor cluster status", id)
+				return advice.Errorf("%v got a leader meanwhile, and keeps it; see %s",
+					id, advice.Command("cluster status"))
 			} else if err != nil {
-				return fmt.Errorf("%v: %w; see gregor cluster status, then run the command again",
-					id, admin.BrokerError(err, *cmp.Or(p.ErrorMessage, new(""))))
+				return advice.Errorf("%v: %w; see %s, then run the command again",
+					id, admin.BrokerError(err, *cmp.Or(p.ErrorMessage, new(""))), advice.Command("cluster status"))
 			}
 		}
 	}

@@ -9,6 +9,8 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kgo"
+
+	"gregor/internal/problem/advice"
 )
 
 const checkInterval = 2 * time.Second
@@ -47,8 +49,9 @@ func (r *Reader) check(ctx context.Context, idle bool) error {
 func (r *Reader) unavailable(cause error) error {
 	switch {
 	case errors.As(cause, new(*kgo.ErrFirstReadEOF)): // kgo suspects TLS or SASL, but earlier requests have succeeded
-		return fmt.Errorf("records are %w: a broker closes the connection, as it does when it cannot read a segment "+
-			"or is at a limit of connections; see gregor health and the broker's log", errUnavailable)
+		return advice.Errorf("records are %w: a broker closes the connection, as it does when it cannot read a "+
+			"segment or is at a limit of connections; see %s and the broker's log",
+			errUnavailable, advice.Command("health"))
 	case !errors.Is(cause, kerr.UnknownTopicOrPartition):
 		return fmt.Errorf("%s was %w for %v: %w", r.subject(), errUnavailable, r.cluster.Timeout, r.cluster.Explain(cause))
 	case len(r.topics) > 1:

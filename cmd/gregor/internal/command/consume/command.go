@@ -21,6 +21,7 @@ import (
 	"gregor/cmd/gregor/internal/term/terminal"
 	"gregor/cmd/gregor/internal/term/usage"
 	changes "gregor/internal/admin"
+	"gregor/internal/problem/advice"
 	"gregor/internal/sockerr"
 )
 
@@ -177,7 +178,8 @@ func (o *options) checkGroupFlags(f *pflag.FlagSet) error {
 		return errors.New("--ack needs --share")
 	case s.Share == "":
 	case s.From.IsSet():
-		return errors.New("a share group has one position for all members; omit --from, and use gregor group reset")
+		return advice.Errorf("a share group has one position for all members; omit --from, and use %s",
+			advice.Command("group reset"))
 	case s.To.IsSet(), f.Changed("partition"):
 		return errors.New("the broker chooses the records of a share group's member; omit --to and --partition")
 	case s.Uncommitted:

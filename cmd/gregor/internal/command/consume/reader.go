@@ -19,6 +19,7 @@ import (
 	"gregor/cmd/gregor/internal/client/question"
 	"gregor/cmd/gregor/internal/term/terminal"
 	changes "gregor/internal/admin"
+	"gregor/internal/problem/advice"
 )
 
 const (
@@ -150,8 +151,8 @@ func (r *Reader) warnOfOffsetBeyond(bounds []changes.Partition) {
 // withReplicaAdvice explains an error that lasts while a new leader has too few in-sync replicas.
 func withReplicaAdvice(err error) error {
 	if errors.Is(err, kerr.OffsetNotAvailable) {
-		return fmt.Errorf("%w. The leader may be waiting for more in-sync replicas; see gregor health, "+
-			"or read the other partitions with --partition", err)
+		return advice.Errorf("%w. The leader may be waiting for more in-sync replicas; see %s, or read the other "+
+			"partitions with --partition", err, advice.Command("health"))
 	}
 	return err
 }

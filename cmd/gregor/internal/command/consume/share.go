@@ -16,6 +16,7 @@ import (
 	"gregor/cmd/gregor/internal/client/question"
 	changes "gregor/internal/admin"
 	"gregor/internal/problem"
+	"gregor/internal/problem/advice"
 )
 
 // maxShareRecords limits the records that are locked for this member while the output is blocked.
@@ -140,8 +141,8 @@ func (r *Reader) warnOfSkippedRecords(ctx context.Context, bounds []changes.Part
 	described, err := r.admin.DescribeShareGroupOffsets(ctx, r.Share)
 	for _, topic := range admin.Unique(withRecords) {
 		if err == nil && len(described[r.Share].Offsets[topic]) == 0 {
-			r.warn(fmt.Errorf("share group %q is new to topic %q and starts at its end; "+
-				"gregor group reset can move it to the earlier records", r.Share, topic))
+			r.warn(advice.Errorf("share group %q is new to topic %q and starts at its end; %s can move it to the "+
+				"earlier records", r.Share, topic, advice.Command("group reset")))
 		}
 	}
 }

@@ -8,6 +8,7 @@ import (
 
 	"gregor/cmd/gregor/internal/client/fetch"
 	changes "gregor/internal/admin"
+	"gregor/internal/problem/advice"
 )
 
 // probeBytes is small because one record settles the question. A broker returns the first batch whatever its size.
@@ -76,6 +77,6 @@ func (s *stall) check(timeout time.Duration) error {
 	if s.cause == nil || time.Since(s.since) < timeout {
 		return nil
 	}
-	return fmt.Errorf("stopped before the end, after waiting %v for %w; see gregor health, or raise --timeout",
-		timeout, s.cause)
+	return advice.Errorf("stopped before the end, after waiting %v for %w; see %s, or raise --timeout",
+		timeout, s.cause, advice.Command("health"))
 }

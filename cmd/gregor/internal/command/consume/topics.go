@@ -14,6 +14,7 @@ import (
 	"gregor/cmd/gregor/internal/client/connect"
 	changes "gregor/internal/admin"
 	"gregor/internal/admin/placement"
+	"gregor/internal/problem/advice"
 )
 
 // listBounds returns the selected partitions with their present bounds. If it succeeds, it has updated r.topics.
@@ -90,7 +91,7 @@ func (r *Reader) checkMatches() error {
 	if len(r.topics) > 0 {
 		return nil
 	}
-	err := fmt.Errorf("no topic matches %s (gregor topic list shows the topics)", r.Patterns[0])
+	err := advice.Errorf("no topic matches %s (%s shows the topics)", r.Patterns[0], advice.Command("topic list"))
 	if r.To.IsSet() {
 		return err
 	}

@@ -87,7 +87,7 @@ func report(s *admin.Session, path string, b *bundle) error {
 			p.Linef("Missing:")
 		}
 		for _, line := range result.Missing {
-			p.Advicef("  %s", line)
+			p.Linef("  %s", line)
 		}
 	})
 }

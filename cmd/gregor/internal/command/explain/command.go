@@ -10,6 +10,7 @@ import (
 	"gregor/cmd/gregor/internal/client/question"
 	"gregor/cmd/gregor/internal/term/terminal"
 	"gregor/cmd/gregor/internal/term/usage"
+	"gregor/internal/problem/advice"
 	"gregor/internal/protocol"
 )
 
@@ -26,13 +27,13 @@ func Command(streams terminal.Streams) *cobra.Command {
 
 // show prints the summary of an explanation, and its details below. For --format json, it prints the broker's answer.
 func show(
-	s *admin.Session, answer json.RawMessage, summary []string, silent []protocol.Unreachable,
-	details func(*terminal.Page),
+	s *admin.Session, answer json.RawMessage, summary []string, commands advice.Texts,
+	silent []protocol.Unreachable, details func(*terminal.Page),
 ) error {
 	question.WarnOfSilent(s, silent)
 	return s.Print(answer, func(p *terminal.Page) {
 		for _, sentence := range summary {
-			p.Advicef("%s", sentence)
+			p.Advicef("%s", commands.For(sentence))
 		}
 		details(p)
 	})

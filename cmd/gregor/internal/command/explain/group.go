@@ -4,7 +4,6 @@ import (
 	"cmp"
 	"context"
 	"errors"
-	"fmt"
 	"time"
 
 	"github.com/spf13/cobra"
@@ -15,6 +14,7 @@ import (
 	"gregor/cmd/gregor/internal/client/question"
 	"gregor/cmd/gregor/internal/term/terminal"
 	"gregor/cmd/gregor/internal/term/usage"
+	"gregor/internal/problem/advice"
 	"gregor/internal/protocol"
 )
 
@@ -36,13 +36,14 @@ since the last ones. A stuck consumer may be pausing on purpose, or may hang.`,
 			answer, err := question.Ask(ctx, s, protocol.ExplainGroup, protocol.Subject{Name: args[0]}, &e)
 			if errors.Is(err, kerr.GroupIDNotFound) {
 				listed, _ := s.Admin.ListGroups(ctx) // a failure only means no suggestion
-				hint := cmp.Or(usage.Suggest(args[0], listed.Groups()), " (gregor group list shows the groups)")
-				return fmt.Errorf("group %q does not exist%s", args[0], hint)
+				hint := usage.SuggestOr(args[0], listed.Groups(),
+					advice.Textf(" (%s shows the groups)", advice.Command("group list")))
+				return advice.Errorf("group %q does not exist%s", args[0], hint)
 			}
 			if err != nil {
 				return err
 			}
-			return show(s, answer, e.Summary, e.Silent, func(p *terminal.Page) { showGroup(p, e) })
+			return show(s, answer, e.Summary, e.Advice, e.Silent, func(p *terminal.Page) { showGroup(p, e) })
 		}),
 	}
 }

@@ -45,7 +45,7 @@ the last day. For one partition, it gives the reason why each segment is kept.`,
 		if err != nil {
 			return err
 		}
-		return show(s, answer, e.Summary, e.Silent, func(p *terminal.Page) { showTopic(p, e) })
+		return show(s, answer, e.Summary, e.Advice, e.Silent, func(p *terminal.Page) { showTopic(p, e) })
 	})
 	return c
 }

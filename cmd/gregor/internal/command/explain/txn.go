@@ -1,10 +1,8 @@
 package explain
 
 import (
-	"cmp"
 	"context"
 	"errors"
-	"fmt"
 
 	"github.com/spf13/cobra"
 	"github.com/twmb/franz-go/pkg/kerr"
@@ -13,6 +11,7 @@ import (
 	"gregor/cmd/gregor/internal/client/question"
 	"gregor/cmd/gregor/internal/term/terminal"
 	"gregor/cmd/gregor/internal/term/usage"
+	"gregor/internal/problem/advice"
 	"gregor/internal/protocol"
 )
 
@@ -38,20 +37,21 @@ its partitions. It also names the producers that were fenced in the last day.`,
 			answer, err := question.Ask(ctx, s, protocol.ExplainTxn, protocol.Subject{Name: id}, &e)
 			if errors.Is(err, kerr.TransactionalIDNotFound) {
 				listed, _ := s.Admin.ListTransactions(ctx, nil, nil) // a failure only means no suggestion
-				hint := cmp.Or(usage.Suggest(id, listed.TransactionalIDs()),
-					" (gregor cluster txn list --all shows the IDs)")
-				return fmt.Errorf("transactional ID %q does not exist%s", id, hint)
+				hint := usage.SuggestOr(id, listed.TransactionalIDs(),
+					advice.Textf(" (%s shows the IDs)", advice.Command("cluster txn list", "--all")))
+				return advice.Errorf("transactional ID %q does not exist%s", id, hint)
 			}
 			if err != nil {
 				return err
 			}
-			return show(s, answer, e.Summary, e.Silent, func(p *terminal.Page) { showTransactions(p, e.Transactions) })
+			return show(s, answer, e.Summary, e.Advice, e.Silent,
+				func(p *terminal.Page) { showTransactions(p, e.Transactions) })
 		}),
 	}
 }
 
 func showTransactions(p *terminal.Page, transactions []protocol.Transaction) {
-	var commands, undecided []string
+	var commands, undecided []advice.Line
 	started := false
 	for _, t := range transactions {
 		switch {
@@ -81,7 +81,7 @@ func showTransactions(p *terminal.Page, transactions []protocol.Transaction) {
 	showCommands(p, "These may have been committed. To keep their records, replace abort with commit:", undecided)
 }
 
-func showCommands(p *terminal.Page, heading string, commands []string) {
+func showCommands(p *terminal.Page, heading string, commands []advice.Line) {
 	if len(commands) == 0 {
 		return
 	}

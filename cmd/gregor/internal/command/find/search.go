@@ -13,6 +13,7 @@ import (
 	"gregor/cmd/gregor/internal/client/question"
 	"gregor/cmd/gregor/internal/term/terminal"
 	"gregor/internal/keyhash"
+	"gregor/internal/problem/advice"
 	"gregor/internal/protocol"
 	"gregor/internal/sockerr"
 )
@@ -126,8 +127,8 @@ func (s *search) none(ctx context.Context, q protocol.SearchQuery) error {
 		all.Uncommitted, all.Latest, all.Cut, all.Limit = true, false, 1, stepRecords
 		err := s.walk(ctx, &all, func(records []protocol.Record) error {
 			if slices.ContainsFunc(records, func(r protocol.Record) bool { return r.Transaction != "aborted" }) {
-				return errors.New("a matching record is held back by an open transaction; try again when that " +
-					"has ended, or see gregor explain txn")
+				return advice.Errorf("a matching record is held back by an open transaction; try again when that has "+
+					"ended, or see %s", advice.Command("explain txn"))
 			}
 			return nil
 		})

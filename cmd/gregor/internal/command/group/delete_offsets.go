@@ -14,6 +14,7 @@ import (
 	"gregor/cmd/gregor/internal/client/admin"
 	"gregor/cmd/gregor/internal/term/terminal"
 	"gregor/internal/admin/consequence"
+	"gregor/internal/problem/advice"
 )
 
 // offsetDeletion is the offsets of one group in one topic.
@@ -79,7 +80,8 @@ func (g *group) planOffsetDeletion(topic string) (offsetDeletion, error) {
 	}
 	switch {
 	case len(d.Partitions) == 0:
-		return d, fmt.Errorf("group %q has no offsets in topic %q; gregor group describe lists its topics", g.Name, topic)
+		return d, advice.Errorf("group %q has no offsets in topic %q; %s lists its topics",
+			g.Name, topic, advice.Command("group describe"))
 	case d.share:
 		return d, g.requireEmpty()
 	case slices.ContainsFunc(g.Members, func(m member) bool { return len(m.assigned[topic]) > 0 }):

@@ -14,6 +14,7 @@ import (
 	"gregor/cmd/gregor/internal/client/admin"
 	"gregor/cmd/gregor/internal/client/inventory"
 	"gregor/cmd/gregor/internal/term/usage"
+	"gregor/internal/problem/advice"
 )
 
 var errNoGroup = errors.New("does not exist")
@@ -87,8 +88,9 @@ func find(ctx context.Context, s *admin.Session, names []string) ([]*group, erro
 	for _, name := range names {
 		l, ok := listed[name]
 		if !ok { // only now does it matter whether every coordinator responded
-			hint := cmp.Or(usage.Suggest(name, listed.Groups()), " (gregor group list shows the groups)")
-			return nil, cmp.Or(err, checkCoordinators(), fmt.Errorf("group %q %w%s", name, errNoGroup, hint))
+			hint := usage.SuggestOr(name, listed.Groups(),
+				advice.Textf(" (%s shows the groups)", advice.Command("group list")))
+			return nil, cmp.Or(err, checkCoordinators(), advice.Errorf("group %q %w%s", name, errNoGroup, hint))
 		}
 		groups = append(groups, &group{
 			summary: summary{

@@ -11,6 +11,7 @@ import (
 
 	"gregor/cmd/gregor/internal/client/admin"
 	"gregor/cmd/gregor/internal/term/terminal"
+	"gregor/internal/problem/advice"
 )
 
 type subtopology struct {
@@ -135,7 +136,7 @@ func taskNames(list []kmsg.TaskIDs) []string {
 
 func (g *group) showTopology(page *terminal.Page) {
 	if g.State == "NotReady" {
-		page.Advicef("The group has no tasks until its topics are ready; gregor explain group says why.")
+		page.Advicef("The group has no tasks until its topics are ready; %s says why.", advice.Command("explain group"))
 		page.Linef("")
 	}
 	if len(g.Subtopologies) == 0 {

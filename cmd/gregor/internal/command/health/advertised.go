@@ -17,6 +17,7 @@ import (
 	"gregor/broker/config"
 	"gregor/cmd/gregor/internal/client/connect"
 	"gregor/internal/problem"
+	"gregor/internal/problem/advice"
 )
 
 // imageVariable is set in gregor's container image.
@@ -78,7 +79,8 @@ func (c addressCheck) follow(ctx context.Context, b kmsg.MetadataResponseBroker)
 		p.Cause += fmt.Sprintf("cannot be reached from here (%v)", err)
 		if c.inside {
 			p.Kind.Impact = problem.Note
-			p.Fix = "if it is meant for clients outside this container, run gregor health there; otherwise " + p.Fix
+			p = p.WithFix("if it is meant for clients outside this container, run %s there; otherwise %s",
+				advice.Command("health"), p.Fix)
 		}
 		return problem.List{p}
 	}

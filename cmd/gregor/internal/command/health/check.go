@@ -5,6 +5,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"reflect"
 	"slices"
 	"strings"
 	"time"
@@ -18,6 +19,7 @@ import (
 	"gregor/cmd/gregor/internal/command/backup"
 	"gregor/cmd/gregor/internal/term/terminal"
 	"gregor/internal/problem"
+	"gregor/internal/problem/advice"
 	"gregor/internal/protocol"
 )
 
@@ -64,7 +66,7 @@ func (r report) show(p *terminal.Page) {
 	}
 	for _, found := range r.List {
 		switch {
-		case found == r.failure: // it is printed as the error
+		case reflect.DeepEqual(found, r.failure): // it is printed as the error
 		case found.Kind == problem.UnderReplicated && len(r.UnderReplicated) > 0:
 			p.Linef("under-replicated: %s", abridge(r.UnderReplicated))
 		case found.Fails:
@@ -215,7 +217,7 @@ func (r *report) fail(v problem.Verdict) error {
 		return nil
 	}
 	r.failure = v.Failures[0]
-	return errors.New(r.failure.String())
+	return advice.Errorf("%s", r.failure)
 }
 
 func checkGroupsLoaded(ctx context.Context, broker kmsg.Requestor) error {

@@ -14,6 +14,7 @@ import (
 	"gregor/cmd/gregor/internal/client/question"
 	"gregor/cmd/gregor/internal/term/terminal"
 	"gregor/cmd/gregor/internal/term/usage"
+	"gregor/internal/problem/advice"
 	"gregor/internal/protocol"
 	"gregor/internal/protocol/mirrorapi"
 )
@@ -104,7 +105,8 @@ func (s *session) linkStatus(ctx context.Context, request mirrorapi.StatusReques
 	case err != nil:
 		return mirrorapi.Link{}, err
 	case len(report.Links) == 0:
-		return mirrorapi.Link{}, errors.New("this cluster has no link; gregor mirror create makes one")
+		return mirrorapi.Link{}, advice.Errorf("this cluster has no link; %s makes one",
+			advice.Command("mirror create"))
 	case len(report.Links) == 1:
 		s.selection.Link = report.Links[0].Name
 		return report.Links[0], nil

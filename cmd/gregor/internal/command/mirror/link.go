@@ -19,6 +19,7 @@ import (
 	"gregor/cmd/gregor/internal/term/usage"
 	"gregor/internal/admin/consequence"
 	"gregor/internal/admin/inventory"
+	"gregor/internal/problem/advice"
 	"gregor/internal/protocol/mirrorapi"
 )
 
@@ -91,8 +92,9 @@ func (s *session) linkCommand(name, done string, c *cobra.Command) *cobra.Comman
 		request.ValidateOnly, _ = f.GetBool("dry-run")
 		plan, err := ask[mirrorapi.Plan](ctx, s, name, request)
 		if errors.Is(err, context.DeadlineExceeded) {
-			return fmt.Errorf("no answer in %v; this cluster may be waiting for the source, so try a longer --timeout "+
-				"(gregor mirror status shows whether the change was made)", s.Connection.Timeout)
+			return advice.Errorf("no answer in %v; this cluster may be waiting for the source, so try a longer "+
+				"--timeout (%s shows whether the change was made)",
+				s.Connection.Timeout, advice.Command("mirror status"))
 		} else if err != nil {
 			return err
 		}
@@ -102,7 +104,7 @@ func (s *session) linkCommand(name, done string, c *cobra.Command) *cobra.Comman
 		return s.Execute(ctx, admin.Change{
 			Plan: plan, Show: func(p *terminal.Page) { printPlan(p, plan) },
 			Apply: func(context.Context) error { return nil }, // the broker checks and changes in one request
-			Done:  fmt.Sprintf("%s link %s. gregor mirror status shows its progress.", done, request.Link),
+			Done:  s.Advicef("%s link %s. %s shows its progress.", done, request.Link, advice.Command("mirror status")),
 		})
 	})
 	return c
@@ -137,8 +139,9 @@ func (s *session) readSource() (*mirrorapi.Source, error) {
 		return nil, fmt.Errorf("--source: %w", err)
 	}
 	if source.AWS != nil && source.AWS.SessionToken != "" {
-		s.Warnf("the AWS keys are temporary; before they expire, give new ones with gregor mirror update --source, " +
-			`or let the brokers renew their own: set gregor.mirror.aws.credentials there, and awsBrokerCredentials="true" here`)
+		s.Warnf("the AWS keys are temporary; before they expire, give new ones with %s --source, "+
+			`or let the brokers renew their own: set gregor.mirror.aws.credentials there, and awsBrokerCredentials="true" here`,
+			advice.Command("mirror update"))
 	}
 	own, err := s.Connection.Target()
 	hasSecrets := source.Mechanism != "" || source.TLS["ssl.keystore.key"] != ""

@@ -2,7 +2,6 @@ package mirror
 
 import (
 	"context"
-	"errors"
 	"fmt"
 	"sync"
 
@@ -11,6 +10,7 @@ import (
 	"gregor/cmd/gregor/internal/command/mirror/records"
 	"gregor/cmd/gregor/internal/term/terminal"
 	"gregor/cmd/gregor/internal/term/usage"
+	"gregor/internal/problem/advice"
 	"gregor/internal/protocol/mirrorapi"
 )
 
@@ -38,7 +38,8 @@ func (s *session) onBothClusters(c *cobra.Command, run func(*pair, context.Conte
 			return err
 		}
 		if len(p.link.Topics) == 0 {
-			return errors.New("the link has no topic that you may describe; gregor mirror status shows its pattern")
+			return advice.Errorf("the link has no topic that you may describe; %s shows its pattern",
+				advice.Command("mirror status"))
 		}
 		ctx = c.Context()
 		// The copy comes first, so that its ends are never later than those of a source that is being written.

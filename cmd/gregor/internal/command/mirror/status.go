@@ -134,7 +134,7 @@ func percentCopied(t mirrorapi.Topic) int {
 
 func printReport(p *terminal.Page, report mirrorapi.Report) {
 	if len(report.Links) == 0 {
-		p.Advicef("This cluster has no link; gregor mirror create makes one.")
+		p.Advicef("This cluster has no link; %s makes one.", advice.Command("mirror create"))
 	}
 	for i, l := range report.Links {
 		if i > 0 {

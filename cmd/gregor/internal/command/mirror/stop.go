@@ -16,6 +16,7 @@ import (
 	"gregor/cmd/gregor/internal/term/terminal"
 	"gregor/internal/admin/consequence"
 	"gregor/internal/admin/inventory"
+	"gregor/internal/problem/advice"
 	"gregor/internal/protocol/mirrorapi"
 )
 
@@ -136,7 +137,8 @@ func (o *stopping) apply(ctx context.Context) error {
 		return err
 	}
 	if err := o.awaitPromoted(ctx, topics); err != nil {
-		return fmt.Errorf("%w; the brokers finish the stop by themselves, and gregor mirror status shows when", err)
+		return advice.Errorf("%w; the brokers finish the stop by themselves, and %s shows when",
+			err, advice.Command("mirror status"))
 	}
 	if o.question == mirrorapi.Failover {
 		o.warnOfLosses(topics)
@@ -165,7 +167,7 @@ func (o *stopping) begin(ctx context.Context) ([]string, error) {
 	case errors.Is(err, errGaveUp) && len(result.Waiting) > 0:
 		err = fmt.Errorf("%w; nothing was changed", err)
 	case errors.Is(err, errGaveUp):
-		err = fmt.Errorf("%w; gregor mirror status shows whether the stop has begun", err)
+		err = advice.Errorf("%w; %s shows whether the stop has begun", err, advice.Command("mirror status"))
 	}
 	o.warnAll(result.Warnings)
 	return admin.Unique(result.Topics), err

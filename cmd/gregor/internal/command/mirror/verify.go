@@ -9,6 +9,7 @@ import (
 
 	"gregor/cmd/gregor/internal/command/mirror/records"
 	"gregor/cmd/gregor/internal/term/terminal"
+	"gregor/internal/problem/advice"
 	"gregor/internal/protocol/mirrorapi"
 )
 
@@ -106,7 +107,8 @@ func (p *pair) planComparisons(t mirrorapi.Topic, last int64) (_ *verifiedTopic,
 	var forks []int64
 	switch t.State {
 	case mirrorapi.Stopping:
-		return nil, fmt.Errorf("%s is stopping; verify it when gregor mirror status shows it as promoted", t.Name)
+		return nil, advice.Errorf("%s is stopping; verify it when %s shows it as promoted",
+			t.Name, advice.Command("mirror status"))
 	case mirrorapi.Promoted:
 		if forks, err = p.forks(t); err != nil {
 			return nil, err

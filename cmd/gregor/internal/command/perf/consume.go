@@ -14,6 +14,7 @@ import (
 	"gregor/cmd/gregor/internal/term/terminal"
 	"gregor/cmd/gregor/internal/term/usage"
 	changes "gregor/internal/admin"
+	"gregor/internal/problem/advice"
 )
 
 func consumeCommand(o *options) *cobra.Command {
@@ -64,7 +65,8 @@ func (o *options) measureReading(ctx context.Context, selection consume.Selectio
 		return err
 	}
 	if count == 0 {
-		return fmt.Errorf("no records were read from topic %q; write some with gregor cluster perf produce", selection.Topics[0])
+		return advice.Errorf("no records were read from topic %q; write some with %s",
+			selection.Topics[0], advice.Command("cluster perf produce"))
 	}
 	r := newResult(count, bytes, elapsed)
 	return o.format.Print(o.streams.Out, r, r.print)

@@ -12,6 +12,7 @@ import (
 	"gregor/cmd/gregor/internal/command/group"
 	changes "gregor/internal/admin"
 	"gregor/internal/admin/queues"
+	"gregor/internal/problem/advice"
 	"gregor/internal/protocol"
 	"gregor/internal/protocol/topickey"
 )
@@ -82,7 +83,8 @@ func (d *deletion) find(ctx context.Context, topic string) (*removal, error) {
 	}
 	i := slices.IndexFunc(list.Items, func(q protocol.Queue) bool { return q.Topic == topic && q.Group == name })
 	if i < 0 {
-		return nil, fmt.Errorf("name a group of queue %q with --group (gregor queue list shows them)", topic)
+		return nil, advice.Errorf("name a group of queue %q with --group (%s shows them)",
+			topic, advice.Command("queue list"))
 	}
 	return &removal{Queue: list.Items[i], others: slices.Concat(list.Items[:i], list.Items[i+1:])}, nil
 }
@@ -103,7 +105,8 @@ func (r *removal) planGroups() error {
 			r.add(part{Type: groupPart, Name: g.Name})
 		case g.Name != r.Group:
 		case !g.IsShare:
-			return fmt.Errorf("group %q belongs to plain consumers; first remove it with gregor group delete", g.Name)
+			return advice.Errorf("group %q belongs to plain consumers; first remove it with %s",
+				g.Name, advice.Command("group delete"))
 		case g.Members > 0:
 			return fmt.Errorf("group %q still has workers; stop them first", g.Name)
 		}
@@ -143,7 +146,7 @@ func (d *deletion) planTopic(ctx context.Context, r *removal, topic, heldFor, kn
 func (r *removal) otherUser(topic string, holders []string) string {
 	for _, q := range r.others {
 		if q.Topic == topic || q.DeadLetterTopic == topic {
-			return fmt.Sprintf("queue %s of group %s", q.Topic, q.Group)
+			return fmt.Sprintf("queue %s of group %s", q.Topic, advice.Word(q.Group))
 		}
 	}
 	for _, g := range r.readers {

@@ -2,7 +2,6 @@ package queue
 
 import (
 	"context"
-	"fmt"
 	"slices"
 	"strconv"
 	"time"
@@ -16,6 +15,7 @@ import (
 	"gregor/cmd/gregor/internal/term/terminal"
 	"gregor/cmd/gregor/internal/term/usage"
 	"gregor/internal/admin/queues"
+	"gregor/internal/problem/advice"
 	"gregor/internal/protocol"
 )
 
@@ -115,13 +115,13 @@ func onTopic(all []protocol.Queue, topic string) []protocol.Queue {
 }
 
 func noQueue(topic string) error {
-	return fmt.Errorf("there is no queue %q (gregor queue list shows the queues)", topic)
+	return advice.Errorf("there is no queue %q (%s shows the queues)", topic, advice.Command("queue list"))
 }
 
 func warnOfProblems(s *admin.Session, all []protocol.Queue) {
 	for _, q := range all {
 		for _, warning := range q.Warnings {
-			s.Warnf("%s", warning)
+			s.Warnf("%s", q.Advice.For(warning))
 		}
 	}
 }

@@ -15,6 +15,7 @@ import (
 	"gregor/cmd/gregor/internal/term/usage"
 	changes "gregor/internal/admin"
 	"gregor/internal/admin/queues"
+	"gregor/internal/problem/advice"
 	"gregor/internal/protocol"
 )
 
@@ -109,8 +110,8 @@ func withFix(err error) error {
 	case errors.Is(err, queues.ErrNoDeadLetters):
 		return fmt.Errorf("%w; name the share group of the workers with --group", err)
 	case errors.Is(err, queues.ErrUncommitted):
-		return fmt.Errorf("%w; set %s=read_committed with gregor config set --group, or add --allow-duplicates",
-			err, queues.IsolationKey)
+		return advice.Errorf("%w; set %s=read_committed with %s --group, or add --allow-duplicates",
+			err, queues.IsolationKey, advice.Command("config set"))
 	case errors.Is(err, queues.ErrJobGone):
 		return fmt.Errorf("%w; add --skip-missing to pass over such dead letters", err)
 	}

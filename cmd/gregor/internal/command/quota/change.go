@@ -20,6 +20,7 @@ import (
 	"gregor/cmd/gregor/internal/term/terminal"
 	"gregor/cmd/gregor/internal/term/usage"
 	changes "gregor/internal/admin"
+	"gregor/internal/problem/advice"
 	"gregor/internal/protocol"
 )
 
@@ -117,8 +118,8 @@ func removeCommand(s *admin.Session) *cobra.Command {
 			return err
 		}
 		if len(old) == 0 && !*ifExists {
-			return fmt.Errorf("%v has no quotas of its own; gregor security quota list shows those that are set",
-				entity)
+			return advice.Errorf("%v has no quotas of its own; %s shows those that are set",
+				entity, advice.Command("security quota list"))
 		}
 		if len(names) == 0 {
 			names = slices.Collect(maps.Keys(old))
@@ -131,7 +132,8 @@ func removeCommand(s *admin.Session) *cobra.Command {
 			case unknown != nil:
 				return unknown
 			case !*ifExists:
-				return fmt.Errorf("%s is not set for %v; gregor security quota list shows the quotas", key, entity)
+				return advice.Errorf("%s is not set for %v; %s shows the quotas",
+					key, entity, advice.Command("security quota list"))
 			}
 		}
 		return execute(ctx, s, entity, plan, "Remove %s?", "Removed %s.")

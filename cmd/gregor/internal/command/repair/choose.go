@@ -14,6 +14,7 @@ import (
 	"gregor/cmd/gregor/internal/term/terminal"
 	"gregor/internal/admin/consequence"
 	"gregor/internal/problem"
+	"gregor/internal/problem/advice"
 	"gregor/internal/protocol"
 )
 
@@ -35,7 +36,8 @@ func (r *repairer) choose(ctx context.Context, l *listing, name string) error {
 		r.Warnf("%s without the choice %s will stay as they are", terminal.Count(skipped, "item"), name)
 	}
 	if left := l.Omitted + l.Hidden; left > 0 && r.filter.ID == "" {
-		r.Warnf("%s cannot be listed now, and will stay as they are; see gregor repair", terminal.Count(left, "item"))
+		r.Warnf("%s cannot be listed now, and will stay as they are; see %s",
+			terminal.Count(left, "item"), advice.Command("repair"))
 	}
 	switch {
 	case len(plan) == 0 && (l.incomplete() != nil || name == protocol.PrintChoice):
@@ -72,7 +74,8 @@ func (l *listing) plan(name string) (plan []chosen, _ error) {
 	case len(plan) > 0 || len(l.Items) == 0:
 		return plan, nil
 	case len(others) == 0:
-		return nil, fmt.Errorf("%q is not a choice here, and no command can help yet; see gregor repair", name)
+		return nil, advice.Errorf("%q is not a choice here, and no command can help yet; see %s",
+			name, advice.Command("repair"))
 	}
 	return nil, fmt.Errorf("%q is not a choice here; choose %s",
 		name, strings.Join(slices.Sorted(maps.Keys(others)), " or "))
@@ -110,7 +113,8 @@ func (r *repairer) change(plan []chosen) admin.Change {
 		change.Long = false
 	}
 	if name == "salvage" {
-		change.Done = "Restart the broker of each item with a clean stop. Then run gregor repair again."
+		change.Done = r.Advicef("Restart the broker of each item with a clean stop. Then run %s again.",
+			advice.Command("repair"))
 	}
 	return change
 }
@@ -168,7 +172,7 @@ func (r *repairer) decide(ctx context.Context, plan []chosen) error {
 	if done == len(plan) {
 		return nil
 	}
-	summary := fmt.Errorf("done for %d of %s; see what is left with gregor repair",
-		done, terminal.Count(len(plan), "item"))
+	summary := advice.Errorf("done for %d of %s; see what is left with %s",
+		done, terminal.Count(len(plan), "item"), advice.Command("repair"))
 	return errors.Join(errors.Join(errs[:min(len(errs), shownOfKind)]...), summary)
 }

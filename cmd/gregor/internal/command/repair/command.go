@@ -15,6 +15,7 @@ import (
 	"gregor/cmd/gregor/internal/term/terminal"
 	"gregor/cmd/gregor/internal/term/usage"
 	"gregor/internal/problem"
+	"gregor/internal/problem/advice"
 	"gregor/internal/protocol"
 )
 
@@ -116,8 +117,8 @@ func (r *repairer) readItem(args []string) error {
 	case itemID.MatchString(args[0]):
 		r.filter.ID = args[0]
 	default:
-		return fmt.Errorf("%q is not an item%s; name an id that gregor repair lists, or one of %s",
-			args[0], usage.Suggest(args[0], kinds), strings.Join(kinds, ", "))
+		return advice.Errorf("%q is not an item%s; name an id that %s lists, or one of %s",
+			args[0], usage.Suggest(args[0], kinds), advice.Command("repair"), strings.Join(kinds, ", "))
 	}
 	return nil
 }
@@ -131,8 +132,8 @@ func (r *repairer) run(ctx context.Context, args []string) error {
 		return err
 	}
 	if r.filter.ID != "" && len(l.Items) == 0 {
-		return errors.Join(l.incomplete(), fmt.Errorf("item %s is not listed: it is settled or has changed, "+
-			"or its broker did not answer; see the current items with gregor repair", r.filter.ID))
+		return errors.Join(l.incomplete(), advice.Errorf("item %s is not listed: it is settled or has changed, or "+
+			"its broker did not answer; see the current items with %s", r.filter.ID, advice.Command("repair")))
 	}
 	if len(args) == 2 {
 		return r.choose(ctx, l, args[1])

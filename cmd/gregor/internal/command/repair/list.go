@@ -16,6 +16,7 @@ import (
 	"gregor/cmd/gregor/internal/client/topology"
 	"gregor/cmd/gregor/internal/term/terminal"
 	"gregor/internal/problem"
+	"gregor/internal/problem/advice"
 	"gregor/internal/protocol"
 )
 
@@ -101,9 +102,10 @@ func (r *repairer) askBrokers(ctx context.Context, l *listing) error {
 		case errors.Is(err, kerr.ClusterAuthorizationFailed):
 			return err
 		case question.IsUnknown(err):
-			l.addUnchecked(id, "it runs Apache Kafka or an older gregor; see gregor health for its problems")
+			l.addUnchecked(id, r.Advicef("it runs Apache Kafka or an older gregor; see %s for its problems",
+				advice.Command("health")))
 		case err != nil:
-			l.addUnchecked(id, r.Connection.Explain(err).Error())
+			l.addUnchecked(id, r.Advicef("%v", r.Connection.Explain(err)))
 		default:
 			l.Items = append(l.Items, answer.Items...)
 			l.Omitted += answer.Omitted
@@ -157,14 +159,15 @@ func offlineItem(c *topology.Cluster, p topology.Partition) protocol.RepairItem 
 		Kind: problem.OfflinePartitions.Name, Topic: p.Topic, Partition: new(p.ID.Partition),
 		Stake: fmt.Sprintf("it has no leader; its replicas are on the brokers %v, and its ISR is %v", p.Replicas, p.ISR),
 	}
-	advice := "lose nothing: start a broker of its ISR or ELR"
+	effect := "lose nothing: start a broker of its ISR or ELR"
 	if slices.ContainsFunc(p.ISR, c.IsUp) {
-		advice = "a broker of its ISR runs: deal with its other items first, or with the cause in gregor health"
+		effect = item.Advice.Addf("a broker of its ISR runs: deal with its other items first, or with the cause in %s",
+			advice.Command("health"))
 	}
 	if down := slices.DeleteFunc(slices.Clone(p.Replicas), c.IsUp); len(down) > 0 {
 		item.Stake += fmt.Sprintf("; the brokers %v are down", down)
 	}
-	item.Choices = []protocol.RepairChoice{{Effect: advice}}
+	item.Choices = []protocol.RepairChoice{{Effect: effect}}
 	if len(p.Replicas) > 1 && slices.ContainsFunc(p.Replicas, c.IsUp) {
 		item.Choices = append(item.Choices, protocol.RepairChoice{
 			Name: electChoice,

@@ -33,7 +33,7 @@ func (l *listing) show(p *terminal.Page, all bool) {
 			p.Linef("")
 		}
 		if n > shown {
-			p.Advicef("%s of this kind: gregor repair %s", terminal.Count(n-shown, "more item"), kind)
+			p.Advicef("%s of this kind: %s", terminal.Count(n-shown, "more item"), advice.Command("repair", kind))
 			p.Linef("")
 		}
 		rest = rest[n:]
@@ -64,7 +64,7 @@ func showItem(p *terminal.Page, item *protocol.RepairItem) {
 
 func showChoices(p *terminal.Page, item *protocol.RepairItem) {
 	for _, c := range item.Choices {
-		p.Advicef("  - %s", c.Effect)
+		p.Advicef("  - %s", item.Advice.For(c.Effect))
 		if c.Name != "" {
 			p.Advicef("      %s", advice.Command("repair", item.ID, c.Name))
 		}

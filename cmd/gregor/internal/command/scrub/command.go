@@ -18,6 +18,7 @@ import (
 	"gregor/cmd/gregor/internal/client/question"
 	"gregor/cmd/gregor/internal/term/terminal"
 	"gregor/cmd/gregor/internal/term/usage"
+	"gregor/internal/problem/advice"
 	"gregor/internal/protocol"
 )
 
@@ -67,7 +68,8 @@ replica could not be checked. It needs ALTER on the cluster.`,
 
 func (o *scrubbing) checkFlags(hasTopic bool) error {
 	if o.what.Topic == "" && (hasTopic || o.what.Partition != nil) {
-		return errors.New("the topic is missing; name it, as in gregor cluster scrub orders --partition 2")
+		return advice.Errorf("the topic is missing; name it, as in %s",
+			advice.Command("cluster scrub", "orders", "--partition", 2))
 	}
 	if o.rate != "" {
 		rate, err := humanize.ParseBytes(o.rate)
@@ -145,8 +147,8 @@ func (o *scrubbing) brokers(ctx context.Context) (map[int32]bool, error) {
 		}
 	}
 	if len(brokers) == 0 && o.what.Partition != nil {
-		return nil, fmt.Errorf("topic %q has no partition %d; gregor topic describe lists its partitions",
-			o.what.Topic, *o.what.Partition)
+		return nil, advice.Errorf("topic %q has no partition %d; %s lists its partitions",
+			o.what.Topic, *o.what.Partition, advice.Command("topic describe"))
 	}
 	if o.broker == nil && len(brokers) > 0 {
 		return brokers, nil
@@ -158,7 +160,7 @@ func (o *scrubbing) brokers(ctx context.Context) (map[int32]bool, error) {
 		return nil, fmt.Errorf("broker %d has nothing to check; choose one of %v", *o.broker,
 			slices.Sorted(maps.Keys(brokers)))
 	}
-	return nil, errors.New("the cluster lists no brokers; try again when gregor health passes")
+	return nil, advice.Errorf("the cluster lists no brokers; try again when %s passes", advice.Command("health"))
 }
 
 // await asks a broker until its check is done, and passes each answer to update. The broker holds each back briefly.

@@ -68,7 +68,7 @@ func (r *report) print(p *terminal.Page) {
 				p.Linef("  Repaired from broker %d.", *f.Source)
 			} else {
 				p.Linef("  Not repaired: %s.", f.Reason)
-				p.Advicef("  What next: %s.", f.Fix)
+				p.Advicef("  What next: %s.", f.Advice.For(f.Fix))
 			}
 		}
 	}

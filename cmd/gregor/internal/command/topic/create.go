@@ -18,6 +18,7 @@ import (
 	"gregor/cmd/gregor/internal/term/usage"
 	changes "gregor/internal/admin"
 	"gregor/internal/admin/consequence"
+	"gregor/internal/problem/advice"
 )
 
 // brokerDefault as the number of partitions or replicas leaves the choice to the broker.
@@ -128,7 +129,8 @@ func (o *creation) accepted(responses kadm.CreateTopicResponses, err error) ([]n
 			errs = append(errs, topicError(r.Topic, r.Err, r.ErrMessage))
 		case !o.ifNotExists:
 			errs = append(errs,
-				fmt.Errorf("topic %q already exists; change it with gregor topic alter, or add --if-not-exists", r.Topic))
+				advice.Errorf("topic %q already exists; change it with %s, or add --if-not-exists",
+					r.Topic, advice.Command("topic alter")))
 		}
 	}
 	slices.SortFunc(topics, func(a, b newTopic) int { return cmp.Compare(a.Topic, b.Topic) })

@@ -40,7 +40,7 @@ func adviseRestore(s *admin.Session, topic string, point protocol.RestorePoint) 
 		return
 	}
 	at := point.Moment.Add(time.Millisecond - 1).Truncate(time.Millisecond).UTC().Format(time.RFC3339Nano)
-	command := advice.Connect(advice.Command("backup restore", "--topic="+topic, "--at", at), s.ConnectionFlags)
+	command := s.Advicef("%s", advice.Command("backup restore", "--topic="+topic, "--at", at))
 	if point.Stale {
 		s.Warnf("the backup could not be brought up to date, and has nothing of %s from after %s", topic, at)
 		fmt.Fprintln(s.Err, "To undo this if the topic is older than that, run: "+command)

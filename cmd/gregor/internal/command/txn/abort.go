@@ -15,6 +15,7 @@ import (
 	"gregor/cmd/gregor/internal/term/usage"
 	changes "gregor/internal/admin"
 	"gregor/internal/admin/consequence"
+	"gregor/internal/problem/advice"
 )
 
 func abortCommand(s *admin.Session) *cobra.Command {
@@ -85,9 +86,9 @@ func describeOne(ctx context.Context, client *kadm.Client, id string) (kadm.Desc
 	// Listing first avoids a search for the coordinator, which would create the transaction log on a new cluster.
 	listed, err := listInStates(ctx, client, nil)
 	if _, ok := listed[id]; !ok {
-		hint := cmp.Or(usage.Suggest(id, listed.TransactionalIDs()),
-			" (gregor cluster txn list shows the open transactions)")
-		return kadm.DescribedTransaction{}, cmp.Or(err, fmt.Errorf("transactional ID %q does not exist%s", id, hint))
+		hint := usage.SuggestOr(id, listed.TransactionalIDs(),
+			advice.Textf(" (%s shows the open transactions)", advice.Command("cluster txn list")))
+		return kadm.DescribedTransaction{}, cmp.Or(err, advice.Errorf("transactional ID %q does not exist%s", id, hint))
 	}
 	d, err := kadm.AnyE(client.DescribeTransactions(ctx, id))
 	if err = cmp.Or(err, d.Err); err != nil {

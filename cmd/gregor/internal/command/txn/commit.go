@@ -2,7 +2,6 @@ package txn
 
 import (
 	"context"
-	"errors"
 
 	"github.com/spf13/cobra"
 
@@ -10,6 +9,7 @@ import (
 	"gregor/cmd/gregor/internal/client/question"
 	"gregor/cmd/gregor/internal/term/usage"
 	"gregor/internal/admin/consequence"
+	"gregor/internal/problem/advice"
 )
 
 func commitCommand(s *admin.Session) *cobra.Command {
@@ -29,7 +29,8 @@ that txn list --hanging shows for its producer.`,
 	at.addFlags(s, c)
 	c.RunE = question.Run(s, func(ctx context.Context, _ []string) error {
 		if at.Topic == "" {
-			return errors.New("give --topic, --partition and --start-offset, as gregor cluster txn list --hanging shows them")
+			return advice.Errorf("give --topic, --partition and --start-offset, as %s shows them",
+				advice.Command("cluster txn list", "--hanging"))
 		}
 		return commitHanging(ctx, s, at)
 	})

@@ -14,6 +14,7 @@ import (
 	changes "gregor/internal/admin"
 	"gregor/internal/admin/consequence"
 	"gregor/internal/admin/placement"
+	"gregor/internal/problem/advice"
 	"gregor/internal/protocol"
 )
 
@@ -134,8 +135,9 @@ func hangingAt(ctx context.Context, s *admin.Session, at location) (openInLog, e
 			return t, nil
 		}
 	}
-	return openInLog{}, fmt.Errorf("no hanging transaction starts at offset %d of %s-%d; "+
-		"see gregor cluster txn list --hanging, or abort an open one by its transactional ID", at.StartOffset, at.Topic, at.Partition)
+	return openInLog{}, advice.Errorf("no hanging transaction starts at offset %d of %s-%d; see %s, or abort an open "+
+		"one by its transactional ID",
+		at.StartOffset, at.Topic, at.Partition, advice.Command("cluster txn list", "--hanging"))
 }
 
 // selectHanging is hangingAt for a location that the user has typed.
@@ -165,7 +167,7 @@ func abortHanging(ctx context.Context, s *admin.Session, at location) error {
 	return s.Execute(ctx, admin.Change{
 		Plan:         plan,
 		Show:         hangingTable(plan),
-		Warnings:     []string{protocol.MayBeCommittedWarning},
+		Warnings:     []string{s.Advicef("%s", protocol.MayBeCommittedWarning())},
 		Consequences: admin.Consequences(consequence.AbortTransaction),
 		Question:     "Abort this hanging transaction?",
 		Apply: func(ctx context.Context) error {

@@ -17,6 +17,7 @@ import (
 	"gregor/cmd/gregor/internal/client/question"
 	"gregor/cmd/gregor/internal/term/terminal"
 	"gregor/cmd/gregor/internal/term/usage"
+	"gregor/internal/problem/advice"
 )
 
 // ongoing is the state of a transaction whose outcome is not decided.
@@ -116,7 +117,8 @@ func describeCommand(s *admin.Session) *cobra.Command {
 			described, err := s.Admin.DescribeTransactions(ctx, id)
 			switch err = cmp.Or(described[id].Err, err); {
 			case errors.Is(err, kerr.TransactionalIDNotFound):
-				return fmt.Errorf("transactional ID %q does not exist (gregor cluster txn list --all shows the IDs)", id)
+				return advice.Errorf("transactional ID %q does not exist (%s shows the IDs)",
+					id, advice.Command("cluster txn list", "--all"))
 			case err != nil:
 				return fmt.Errorf("transactional ID %q: %w", id, err)
 			}

@@ -1,7 +1,6 @@
 package user
 
 import (
-	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -19,6 +18,7 @@ import (
 	"gregor/cmd/gregor/internal/term/usage"
 	changes "gregor/internal/admin"
 	"gregor/internal/admin/consequence"
+	"gregor/internal/problem/advice"
 	"gregor/internal/protocol"
 )
 
@@ -255,8 +255,9 @@ func describeCommand(s session) *cobra.Command {
 }
 
 func unknownUser(name string, existing map[string][]string) error {
-	hint := cmp.Or(usage.Suggest(name, slices.Sorted(maps.Keys(existing))), "; gregor security user list shows the users")
-	return fmt.Errorf("the user %s does not exist%s", name, hint)
+	hint := usage.SuggestOr(name, slices.Sorted(maps.Keys(existing)),
+		advice.Textf("; %s shows the users", advice.Command("security user list")))
+	return advice.Errorf("the user %s does not exist%s", name, hint)
 }
 
 func deleteCommand(s session) *cobra.Command {

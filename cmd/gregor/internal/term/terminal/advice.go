@@ -1,12 +1,8 @@
 package terminal
 
-import (
-	"fmt"
+import "gregor/internal/problem/advice"
 
-	"gregor/internal/problem/advice"
-)
-
-// Advicef adds a line that may suggest commands, and gives them the page's ConnectionFlags.
+// Advicef adds a line as advice.Textf makes it, and gives its commands the page's ConnectionFlags.
 func (p *Page) Advicef(format string, args ...any) {
-	p.Linef("%s", advice.Connect(fmt.Sprintf(format, args...), p.ConnectionFlags))
+	p.Linef("%s", advice.Textf(format, args...).With(p.ConnectionFlags))
 }

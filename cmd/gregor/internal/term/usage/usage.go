@@ -11,6 +11,8 @@ import (
 	"github.com/agnivade/levenshtein"
 	"github.com/spf13/cobra"
 	"github.com/spf13/pflag"
+
+	"gregor/internal/problem/advice"
 )
 
 // Parent makes c a command that only holds subcommands, and returns it. Unless c has examples, it shows the first one
@@ -124,6 +126,14 @@ const maxTypedLength = 255
 
 // Suggest returns "; did you mean NAME?" with the name that is most like typed, or "" if none is close.
 func Suggest(typed string, names []string) string { return didYouMean(closest(typed, names)) }
+
+// SuggestOr is Suggest with a hint for the case that no name is close.
+func SuggestOr(typed string, names []string, hint advice.Text) advice.Text {
+	if suggestion := Suggest(typed, names); suggestion != "" {
+		return advice.Text{suggestion}
+	}
+	return hint
+}
 
 func closest(typed string, names []string) string {
 	if typed == "" || len(typed) > maxTypedLength {
