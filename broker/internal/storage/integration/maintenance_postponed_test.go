@@ -110,3 +110,28 @@ func TestArchivingDoesNotBringRetentionForward(t *testing.T) {
 		}
 	})
 }
+
+// The default delay of the first check gives way to a disk that rejects producers. One that the operator has set stays.
+func TestFullDiskStartsTheFirstCheckUnlessItIsPostponed(t *testing.T) {
+	brokertest.Run(t, func(t testing.TB) {
+		f := start(t)
+		f.Dial().CreateAgedTopic("expired")
+		f.Stop()
+		f.disk.fill(f.dir, 1000)
+
+		f.start(t, "log.retention.ms", "1000", "log.initial.task.delay.ms", "30000")
+		wantRejected(f.Dial(), "expired")
+		brokertest.Settle(t)
+		if manager(f.Broker).RetentionBegun() {
+			t.Fatal("the broker has applied retention")
+		}
+		f.Stop()
+
+		began := time.Now()
+		f.start(t, "log.retention.ms", "1000")
+		waittest.Until(t, func() error { return waittest.Equal(f.Partition("expired", 0).Log.StartOffset(), 5) })
+		if took := time.Since(began); took >= f.Settings().FirstRetentionCheck {
+			t.Errorf("the expired segments are deleted after %v", took)
+		}
+	})
+}

@@ -51,7 +51,7 @@ const retentionPatience, trimPatience = 10 * time.Second, time.Minute
 func (m *Manager) FinishDeletions(
 	ctx context.Context, partitions []*replica.Partition, needed int64, urgent func() bool,
 ) {
-	if m.retentionBegun.Load() { // an operator may have delayed the first check to look at old records
+	if !m.postponed() {
 		m.checkNow.await(ctx, retentionPatience, urgent)
 	}
 	if m.hurryTrims(partitions, needed) {

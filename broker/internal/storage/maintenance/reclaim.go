@@ -3,6 +3,7 @@ package maintenance
 import (
 	"context"
 
+	"gregor/broker/config"
 	"gregor/broker/internal/replication/replica"
 	"gregor/log"
 )
@@ -30,6 +31,18 @@ func (m *Manager) Reclaim(ctx context.Context, partitions []*replica.Partition) 
 		m.deleteAll(ctx, due, failures)
 	})
 	m.sweepDue.notify()
+	if !m.retentionBegun.Load() && !m.postponed() {
+		m.CheckRetention() // expired records need not wait for the end of the start-up
+	}
+}
+
+// postponed reports whether the operator has delayed the first check, as one does to look at old records. The default
+// delay only spares a broker that is starting, so it gives way when a disk needs the space.
+func (m *Manager) postponed() bool {
+	if m.retentionBegun.Load() {
+		return false
+	}
+	return m.settings().DescribeBroker([]string{"log.initial.task.delay.ms"})[0].Source != config.SourceDefault
 }
 
 // RepeatCheck is CheckRetention, except that it does not bring the first check forward: an operator may have delayed
