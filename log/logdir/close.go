@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 
+	"gregor/internal/files/spare"
 	"gregor/internal/invariants"
 	"gregor/log/vfs"
 )
@@ -17,7 +18,7 @@ func (d *Dir) Close() error {
 	}
 	err := d.closeLogs()
 	if err == nil {
-		err = d.checkpoint()
+		err = spare.Use(d.Path(), d.checkpoint) // a full disk must not make this stop look like a crash
 	}
 	empty := false
 	if err == nil {
@@ -27,7 +28,7 @@ func (d *Dir) Close() error {
 		if invariants.Enabled {
 			d.assertSynced()
 		}
-		err = WriteMarker(d.opts.FS, d.opts.Dir, d.opts.BrokerEpoch)
+		err = spare.Use(d.Path(), func() error { return WriteMarker(d.opts.FS, d.opts.Dir, d.opts.BrokerEpoch) })
 	}
 	if err != nil {
 		err = fmt.Errorf("closing log directory %s: %w", d.opts.Dir, err)

@@ -18,6 +18,7 @@ import (
 	"gregor/broker/internal/replication/logend"
 	"gregor/broker/internal/replication/replica"
 	"gregor/internal/files/atomicfile"
+	"gregor/internal/files/spare"
 	"gregor/log"
 	"gregor/log/logdir"
 	"gregor/log/vfs"
@@ -244,7 +245,7 @@ func (r *runs) read(dir string) (s stamp) {
 
 // write only logs a failure: a full disk must not keep the broker from starting, and the old stamp proves nothing.
 func (r *runs) write(dir string, s stamp) {
-	if err := writeStamp(r.config.FS, dir, s); err != nil {
+	if err := spare.Use(dir, func() error { return writeStamp(r.config.FS, dir, s) }); err != nil {
 		r.config.Logger.Warn("cannot record this run in a log directory; the next start treats it as after a crash",
 			"dir", dir, "error", err)
 		return
