@@ -174,13 +174,29 @@ func (f *Follower) append(records []byte, mode syncMode) (int, error) {
 		if n > 0 && mode.bulk {
 			f.writeBackInTurn(n)
 		}
-		if n > 0 {
+		switch {
+		case n == 0:
+		case l.isUnsyncedSkip(records[taken:valid]):
+			l.raiseDurableToEnd()
+			l.waiters.wake(atEnd, l.EndOffset())
+		default:
 			l.appended(l.EndOffset(), mode.deferred)
 		}
 		if taken += n; taken == valid {
 			return taken, rejected
 		}
 	}
+}
+
+// isUnsyncedSkip reports whether the verified batches in b only skip offsets, in a log with FlushMessages above 1. They
+// request no sync, because they are no messages. After a power cut, thousands of logs skip offsets at once, and each
+// would sync all files of a roll while the others wait to be written.
+func (l *Log) isUnsyncedSkip(b []byte) bool {
+	if len(b) != batch.HeaderSize || l.cfg.Load().FlushMessages == 1 {
+		return false
+	}
+	e := entryAt(b, 0)
+	return skipsOffsets(&e)
 }
 
 // verify returns the size of the whole, valid batches at the start of b, and what is wrong with the next one.
@@ -241,12 +257,15 @@ func (f *Follower) appendRun(b []byte, mode syncMode) (int, error) {
 	}
 	now := l.now().UnixMilli()
 	s, err := l.list.Load().active(), error(nil)
-	if jump {
+	switch {
+	case jump:
 		s, err = l.rollAt(s, first.BaseOffset)
-	} else if s.rollDue(&first, now) {
-		s, err = l.roll(s)
-	} else {
+	case !s.rollDue(&first, now):
 		err = s.openForWrite()
+	case l.isUnsyncedSkip(b):
+		s, err = l.beginSegment(s, l.EndOffset())
+	default:
+		s, err = l.roll(s)
 	}
 	if err != nil {
 		return 0, err

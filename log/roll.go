@@ -72,6 +72,15 @@ func (l *Log) roll(old *segment) (*segment, error) { return l.rollAt(old, l.EndO
 
 // rollAt is roll with the base offset of the new segment, which becomes the log end.
 func (l *Log) rollAt(old *segment, base int64) (*segment, error) {
+	s, err := l.beginSegment(old, base)
+	if err == nil && l.cfg.Load().FlushMessages > 1 {
+		l.markDirty() // the sealed segment holds a descriptor until a sync, which no append may request
+	}
+	return s, err
+}
+
+// beginSegment is rollAt that requests no sync.
+func (l *Log) beginSegment(old *segment, base int64) (*segment, error) {
 	if err := old.openForWrite(); err != nil {
 		return nil, err
 	}
@@ -106,9 +115,6 @@ func (l *Log) rollAt(old *segment, base int64) (*segment, error) {
 	}
 	l.setSegments(append(slices.Clip(*l.list.Load()), s))
 	l.end.store(logPosition{offset: base, segment: s.base})
-	if l.cfg.Load().FlushMessages > 1 {
-		l.markDirty() // the sealed segment holds a descriptor until a sync, which no append may request
-	}
 	return s, nil
 }
 
