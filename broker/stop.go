@@ -25,7 +25,7 @@ type lifecycle struct {
 	stops    []func()              // see onStop
 	handOver func(context.Context) // the controlled shutdown; nil outside a cluster
 	backups  *backup.Service       // flushed by a clean stop; may be nil
-	lostEnds *lostend.Keeper       // told of a clean stop; nil until the logs are open
+	lostEnds *lostend.Keeper       // told of an orderly stop; nil until the logs are open
 	stop     sync.Once             // closes everything but the health checks
 	end      sync.Once             // closes the health checks and done
 	done     chan struct{}
@@ -59,11 +59,8 @@ func (b *instance) Shutdown(ctx context.Context) error {
 
 // closeLogs syncs and closes the logs, as every stop but kill does.
 func (b *instance) closeLogs(dirs *logdir.Set) error {
-	if err := dirs.Close(); err != nil {
-		return err
-	}
-	b.life.lostEnds.LogsClosed()
-	return nil
+	defer b.life.lostEnds.LogsClosed()
+	return dirs.Close()
 }
 
 // kill implements testhook.Kill.

@@ -9,14 +9,15 @@ import (
 	"gregor/broker/internal/replication/lostend"
 )
 
-// shortLogsWait is how long a start waits for the leaderships that are delayed. Most take milliseconds, and a client
-// that is turned away by a broker that has just become ready would wait longer.
+// shortLogsWait is how long a start waits for delayed leaderships that come no further. They then depend on something
+// else, such as the coordinators on brokers that are starting too.
 const shortLogsWait = time.Second
 
 // findShortLogs keeps the logs that may have lost their ends from leading, before anything can write to them.
 func (b *instance) findShortLogs(context.Context, *services) error {
 	c := lostend.Config{
 		Replicas: b.replicas, Dirs: b.store.Dirs, Tree: b.store.Tree, FS: b.fs, DataDir: b.store.DataDir(),
+		LastRun: b.store.LastRun, Settings: b.settings.Current,
 		BootID: lostend.MachineBootID, Missing: b.store.MissingLogs, InCluster: b.conf.InCluster(),
 		StartMoved: b.maintenance.StartMoved, Jobs: b.jobs, Logger: b.logger, Now: b.clock.Now,
 	}
@@ -34,11 +35,7 @@ func (b *instance) continueShortLogs(_ context.Context, s *services) error {
 
 // awaitShortLogs follows joinCluster, in which a node may be elected, as after the recovery of its quorum.
 func (b *instance) awaitShortLogs(ctx context.Context, _ *services) error {
-	select {
-	case <-b.life.lostEnds.Idle():
-	case <-time.After(shortLogsWait):
-	case <-ctx.Done():
-	}
+	b.life.lostEnds.AwaitLeaders(ctx, shortLogsWait)
 	return nil
 }
 

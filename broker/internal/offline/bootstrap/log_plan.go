@@ -1,10 +1,13 @@
 package bootstrap
 
 import (
+	"math"
 	"slices"
+	"sync/atomic"
 
 	"gregor/broker/config"
 	"gregor/broker/controller"
+	"gregor/broker/internal/replication/lostend"
 	"gregor/broker/internal/replication/replica"
 	"gregor/broker/internal/server/dynconfig"
 	"gregor/log"
@@ -16,6 +19,8 @@ import (
 type logPlan struct {
 	settings *dynconfig.Manager
 	cluster  bool // other brokers may hold replicas
+	// lastRun is set while the start opens the logs.
+	lastRun atomic.Pointer[lostend.LastRun]
 
 	topics           []controller.Topic
 	replicas         []logdir.TopicPartition        // those that exist only on this broker
@@ -66,6 +71,15 @@ func (p *logPlan) logConfig(topic string) log.Config {
 	c, ok := p.configs[topic]
 	if !ok {
 		c = current.Defaults
+	}
+	if last := p.lastRun.Load(); last != nil {
+		// What a recovery may conclude from the files depends on how they were written.
+		switch unsynced, known := last.Unsynced(topic); {
+		case unsynced:
+			c.FlushMessages = math.MaxInt64
+		case known:
+			c.FlushMessages = 1
+		}
 	}
 	return replica.LogConfig(c, current.ProducerIDExpiration.Milliseconds())
 }

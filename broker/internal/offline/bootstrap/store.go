@@ -26,6 +26,7 @@ import (
 	"gregor/broker/internal/offline"
 	"gregor/broker/internal/quorum"
 	"gregor/broker/internal/quorum/store"
+	"gregor/broker/internal/replication/lostend"
 	"gregor/broker/internal/replication/replica"
 	"gregor/broker/internal/security/protection"
 	"gregor/broker/internal/server/dynconfig"
@@ -82,6 +83,8 @@ type Store struct {
 	NotBackedUp func(context.Context, []logdir.Spec) ([]logdir.Spec, error)
 	// MissingLogs are the partitions without another replica whose logs were in no directory at the start.
 	MissingLogs []logdir.Spec
+	// LastRun says how the logs were written before this start.
+	LastRun *lostend.LastRun
 
 	config      Config
 	metadataDir string // the log directory that holds the embedded metadata or the quorum
@@ -136,6 +139,7 @@ func (s *Store) Open(ctx context.Context, join JoinQuorum) error {
 	if err := s.openLogDirs(options); err != nil {
 		return err
 	}
+	plan.lastRun.Store(nil)
 	s.MissingLogs = slices.DeleteFunc(plan.soleReplicas(s.NodeID), s.hasLog)
 	s.holdMissing()
 	if err := s.checkLostDirectories(ctx); err != nil {
@@ -212,6 +216,8 @@ func (s *Store) planLogs(
 		return err
 	}
 	s.findNewDisks(plan, d)
+	s.LastRun = lostend.ReadLastRun(s.config.FS, s.DataDir())
+	plan.lastRun.Store(s.LastRun)
 	return nil
 }
 

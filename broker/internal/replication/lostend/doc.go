@@ -5,14 +5,15 @@
 // [Beyond] and [Pass] are the rule itself, which a restore applies too. In a running broker, the [Keeper]
 //
 //   - delays the leadership of a log that may be short, and continues the log (leaders.go);
-//   - knows which logs a crash may have shortened (doubts.go);
+//   - knows which logs a crash may have shortened, by how the crashed run wrote (doubts.go, last_run.go);
 //   - stores in the metadata how far each log may have come, and the trims that a replica has missed (bounds.go).
 //
 // A [Report] tells the operator of each loss.
 //
 // Locks, outermost first:
 //   - the topic locks of replica.Manager
-//   - doubts.saving: held while the file of doubts is written
+//   - doubts.saving: held while the file of doubts is written, and over the syncs that precede that
+//   - replica.Manager.mu
 //   - replica.Partition.mu
 //   - Keeper.mu, doubts.mu, bounds.mu, Reports.mu: leaves
 //

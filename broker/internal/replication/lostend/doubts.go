@@ -1,30 +1,24 @@
 package lostend
 
 import (
+	"cmp"
 	"context"
 	"encoding/json"
 	"errors"
 	"io/fs"
 	"maps"
-	"os"
 	"path/filepath"
 	"slices"
-	"strings"
 	"sync"
+	"sync/atomic"
 
 	"gregor/broker/internal/core/jobs"
 	"gregor/broker/internal/replication/replica"
 	"gregor/internal/files/atomicfile"
+	"gregor/internal/files/spare"
+	"gregor/internal/invariants"
 	"gregor/log"
 	"gregor/log/logdir"
-	"gregor/log/vfs"
-)
-
-const (
-	// DoubtsFile exists while the broker may have records that are not synced, or has logs that may be short.
-	DoubtsFile    = "gregor-unsynced.json"
-	maxDoubtsFile = 64 << 20
-	unknownBoot   = "unknown"
 )
 
 // doubt is why a log may end earlier than it did before the start of the broker. The values are stored.
@@ -39,31 +33,23 @@ const (
 	powerCut
 )
 
-// doubtsNote is the content of DoubtsFile.
-type doubtsNote struct {
-	// Boot is the machine's boot id during a run with topics that are not synced. A clean stop removes it.
-	Boot string `json:"boot,omitempty"`
-	// Doubts are those that no run has resolved yet, by topic and partition.
-	Doubts map[string]map[int32]doubt `json:"doubts,omitempty"`
-}
-
 // doubts knows the logs that may be short. A doubt ends when its replica leads, or has caught up with a leader.
+//
+// It also keeps what the next start will judge by. A log acknowledges records without a sync only while DoubtsFile
+// names its topic, and the file names the topic until those records are synced.
 type doubts struct {
 	config Config
 	wake   log.Signal
+	// allowed are the topics whose logs may leave out syncs. It changes with saving held.
+	allowed atomic.Pointer[topicSet]
+	failing atomic.Bool // the last update has failed
 
 	saving   sync.Mutex
-	unsynced bool   // this run has had a topic that is not synced
-	saved    []byte // nil if there is no file
+	unsynced topicSet // the topics that the file must name
+	saved    []byte   // nil if there is no file, and empty if its content is not known
 
 	mu  sync.Mutex
 	all map[logdir.TopicPartition]doubt
-}
-
-// MachineBootID returns the id that Linux gives to each of its starts, or "" on other systems.
-func MachineBootID() string {
-	id, _ := os.ReadFile("/proc/sys/kernel/random/boot_id")
-	return strings.TrimSpace(string(id))
 }
 
 func isUnsynced(t *replica.Topic) bool { return t.Config().FlushMessages > 1 }
@@ -71,14 +57,20 @@ func isUnsynced(t *replica.Topic) bool { return t.Config().FlushMessages > 1 }
 func (d *doubts) path() string { return filepath.Join(d.config.DataDir, DoubtsFile) }
 
 func openDoubts(c Config) *doubts {
-	d := &doubts{config: c, wake: make(log.Signal, 1), all: map[logdir.TopicPartition]doubt{}}
-	last := d.read()
-	crash := noDoubt
-	switch {
-	case last.Boot != "" && last.Boot != c.BootID():
+	d := &doubts{config: c, wake: make(log.Signal, 1), saved: c.LastRun.content}
+	d.all = findDoubts(c, c.LastRun.unsyncedTopics(d.configured()))
+	d.allowed.Store(&topicSet{})
+	c.Replicas.SyncUnless(func(topic string) bool { return d.allowed.Load().has(topic) })
+	d.updateOrRetry()
+	return d
+}
+
+// findDoubts adds the doubts of this start to those that earlier runs have left.
+func findDoubts(c Config, unsynced topicSet) map[logdir.TopicPartition]doubt {
+	all, last := map[logdir.TopicPartition]doubt{}, c.LastRun.note
+	crash := unproven
+	if last.Boot != c.BootID() {
 		crash = powerCut
-	case last.Boot != "" || !c.Dirs.WasClean():
-		crash = unproven
 	}
 	missing := map[logdir.TopicPartition]bool{}
 	for _, id := range c.Missing {
@@ -90,36 +82,23 @@ func openDoubts(c Config) *doubts {
 				continue
 			}
 			found := last.Doubts[t.Name][p.Index]
-			if isUnsynced(t) {
+			if unsynced.has(t.Name) {
 				found = max(found, crash)
 			}
 			if missing[p.ID()] || hasUnknownEnd(p) {
 				found = max(found, unproven)
 			}
 			if found != noDoubt {
-				d.all[p.ID()] = found
+				all[p.ID()] = found
 			}
 		}
 	}
-	return d
+	return all
 }
 
 // hasUnknownEnd reports whether damage may have taken a number of the newest records that nothing on the disk tells.
 func hasUnknownEnd(p *replica.Partition) bool {
 	return p.Log != nil && slices.ContainsFunc(p.Log.Losses(), func(m log.Loss) bool { return m.To == log.UnknownEnd })
-}
-
-// read takes a file that is damaged for that of another boot, which is the safe side.
-func (d *doubts) read() (note doubtsNote) {
-	data, err := vfs.ReadFile(d.config.FS, d.path(), maxDoubtsFile)
-	if errors.Is(err, fs.ErrNotExist) {
-		return doubtsNote{}
-	}
-	d.saved = append([]byte{}, data...)
-	if err != nil || json.Unmarshal(data, &note) != nil {
-		return doubtsNote{Boot: unknownBoot}
-	}
-	return note
 }
 
 func (d *doubts) of(id logdir.TopicPartition) doubt {
@@ -128,13 +107,13 @@ func (d *doubts) of(id logdir.TopicPartition) doubt {
 	return d.all[id]
 }
 
-func (d *doubts) resolve(id logdir.TopicPartition) {
+// resolve reports whether there was a doubt. The caller then wakes the job, so that the file loses it too.
+func (d *doubts) resolve(id logdir.TopicPartition) bool {
 	d.mu.Lock()
 	defer d.mu.Unlock()
-	if d.all[id] != noDoubt {
-		delete(d.all, id)
-		d.wake.Wake()
-	}
+	found := d.all[id]
+	delete(d.all, id)
+	return found != noDoubt
 }
 
 func (d *doubts) observer() replica.Observer {
@@ -143,54 +122,113 @@ func (d *doubts) observer() replica.Observer {
 		ConfigChanged: d.notice,
 		TopicRemoved: func(t *replica.Topic, deleted bool) {
 			for _, p := range t.Partitions() {
-				if deleted {
-					d.resolve(p.ID())
+				if deleted && d.resolve(p.ID()) {
+					d.wake.Wake()
 				}
+			}
+			if _, named := (*d.allowed.Load())[t.Name]; named {
+				d.wake.Wake()
 			}
 		},
 	}
 }
 
-// notice writes the file for the first topic that is not synced, before the request that has made it so is answered.
+// awaitsFile reports whether a topic syncs only because the file does not name it yet.
+func (d *doubts) awaitsFile(t *replica.Topic) bool {
+	return isUnsynced(t) && !d.allowed.Load().has(t.Name)
+}
+
+// notice follows a change of a topic's configuration.
 func (d *doubts) notice(t *replica.Topic) {
-	if !isUnsynced(t) || t.Internal {
-		return
+	switch {
+	case d.awaitsFile(t):
+		d.updateOrRetry() // the change takes effect before its request is answered
+	case !isUnsynced(t) && d.allowed.Load().has(t.Name):
+		d.wake.Wake() // the sync of what the topic has written may take long
 	}
-	d.saving.Lock()
-	defer d.saving.Unlock()
-	if d.unsynced {
-		return
-	}
-	d.unsynced = true
-	if d.save() != nil {
-		d.wake.Wake() // the job tries again, and reports it
+}
+
+// updateOrRetry leaves a failure to the job, which reports it, so that not every topic of a start tries again.
+func (d *doubts) updateOrRetry() {
+	if d.failing.Load() || d.update(d.configured) != nil {
+		d.wake.Wake()
 	}
 }
 
 func (d *doubts) run(ctx context.Context) {
 	job := d.config.Jobs.Job(jobs.Spec{Symptom: DoubtsFile + " cannot be written", Fix: jobs.FixDisk})
-	job.Run(ctx, jobs.Schedule{Wake: d.wake}, func(context.Context) error {
-		for _, t := range d.config.Replicas.Catalog().All() {
-			d.notice(t)
-		}
-		d.saving.Lock()
-		defer d.saving.Unlock()
-		return d.save()
-	})
+	job.Run(ctx, jobs.Schedule{Wake: d.wake}, func(context.Context) error { return d.update(d.configured) })
 }
 
 // close only logs a failure, whose worst result is a gap that was not needed.
 func (d *doubts) close() {
-	d.saving.Lock()
-	defer d.saving.Unlock()
-	d.unsynced = false
-	if err := d.save(); err != nil {
+	if err := d.update(func() topicSet { return topicSet{} }); err != nil {
 		d.config.Logger.Warn("the clean stop cannot be noted, so topics with flush.messages above 1 may skip offsets "+
 			"at the next start", "file", d.path(), "error", err)
 	}
 }
 
-// save brings the file up to date. The caller holds saving.
+// configured returns the topics whose settings turn the syncs off.
+func (d *doubts) configured() topicSet {
+	topics := newTopicSet(d.config.Settings().Defaults.FlushMessages > 1)
+	for _, t := range d.config.Replicas.Catalog().Unsorted() {
+		topics.put(t.Name, isUnsynced(t))
+	}
+	return topics
+}
+
+// update brings the file up to date, and lets the topics that wanted returns leave out syncs. If the file cannot be
+// written, those that it does not name go on syncing.
+func (d *doubts) update(wanted func() topicSet) error {
+	d.saving.Lock()
+	defer d.saving.Unlock()
+	topics := wanted()
+	d.allow(d.allowed.Load().intersect(topics))
+	d.unsynced = d.syncAllBut(topics)
+	err := d.save()
+	d.failing.Store(err != nil)
+	if err != nil {
+		return err
+	}
+	d.allow(topics)
+	if !maps.Equal(topics, wanted()) {
+		d.wake.Wake() // notice may have compared a change with the former set
+	}
+	return nil
+}
+
+// allow changes which logs leave out syncs. The caller holds saving.
+func (d *doubts) allow(topics topicSet) {
+	if invariants.Enabled && !maps.Equal(topics.intersect(d.unsynced), topics) {
+		invariants.Failf("the topics %v leave out syncs, but %s names only %v", topics, DoubtsFile, d.unsynced)
+	}
+	before := *d.allowed.Swap(&topics)
+	if !maps.Equal(before, topics) {
+		d.config.Replicas.ConfigureLogsOf(func(topic string) bool { return before.has(topic) != topics.has(topic) })
+	}
+}
+
+// syncAllBut syncs the logs that no longer leave out syncs. It returns topics, and those for which that has failed. The
+// caller holds saving.
+func (d *doubts) syncAllBut(topics topicSet) topicSet {
+	unsynced := maps.Clone(topics)
+	if maps.Equal(d.unsynced.intersect(topics), d.unsynced) {
+		return unsynced
+	}
+	for _, p := range d.config.Dirs.Unsorted() {
+		if name := p.ID().Topic; d.unsynced.has(name) && !topics.has(name) && !syncRecords(p.Log()) {
+			unsynced.put(name, true)
+		}
+	}
+	return unsynced
+}
+
+// syncRecords reports whether all that l has had before the call is synced. l may be closed, or nil.
+func syncRecords(l *log.Log) bool {
+	return l == nil || l.RecoveryPoint() >= l.EndOffset() || l.Flush() == nil
+}
+
+// save writes the file if it has to change. The caller holds saving.
 func (d *doubts) save() error {
 	note := d.note()
 	var data []byte
@@ -200,9 +238,10 @@ func (d *doubts) save() error {
 	if (data == nil) == (d.saved == nil) && string(data) == string(d.saved) {
 		return nil
 	}
+	d.saved = []byte{} // a write that fails may have replaced the file
 	var err error
 	if data != nil {
-		err = atomicfile.Replace(d.config.FS, d.path(), data)
+		err = spare.Use(d.config.DataDir, func() error { return atomicfile.Replace(d.config.FS, d.path(), data) })
 	} else if err = d.config.FS.Remove(d.path()); errors.Is(err, fs.ErrNotExist) {
 		err = nil
 	}
@@ -217,11 +256,9 @@ func (d *doubts) save() error {
 
 // note returns what the file must say. The caller holds saving.
 func (d *doubts) note() doubtsNote {
-	note := doubtsNote{Doubts: map[string]map[int32]doubt{}}
-	if d.unsynced {
-		if note.Boot = d.config.BootID(); note.Boot == "" {
-			note.Boot = unknownBoot // it equals no later boot id
-		}
+	note := doubtsNote{Unsynced: d.unsynced, Doubts: map[string]map[int32]doubt{}}
+	if len(d.unsynced) > 0 {
+		note.Boot = cmp.Or(d.config.BootID(), unknownBoot) // which equals no later boot id
 	}
 	d.mu.Lock()
 	all := maps.Clone(d.all)

@@ -17,6 +17,9 @@ func TestStoredForms(t *testing.T) {
 		`{"boot":"b","doubts":{"t":{"0":1,"1":2}}}`: &doubtsNote{
 			Boot: "b", Doubts: map[string]map[int32]doubt{"t": {0: unproven, 1: powerCut}},
 		},
+		`{"boot":"b","unsynced":{"*":true,"t":false}}`: &doubtsNote{
+			Boot: "b", Unsynced: topicSet{otherTopics: true, "t": false},
+		},
 		`{"topic":"t","topic_id":"id","partition":1,"leader_epoch":2,"time":"1970-01-01T01:00:00Z",` +
 			`"cause":"power_cut","offset":3,"next":4}`: &Report{
 			Topic: "t", TopicID: "id", Partition: 1, LeaderEpoch: 2, Time: at, Cause: PowerCut, Offset: 3, Next: 4,

@@ -3,9 +3,11 @@ package lostend
 import (
 	"context"
 	"log/slog"
+	"slices"
 	"sync"
 	"time"
 
+	"gregor/broker/config"
 	"gregor/broker/internal/core/jobs"
 	"gregor/broker/internal/replication/replica"
 	"gregor/broker/meta"
@@ -21,7 +23,9 @@ type Config struct {
 	Tree     meta.Tree
 	FS       vfs.FS
 	// DataDir gets the file of doubts.
-	DataDir string
+	DataDir  string
+	LastRun  *LastRun
+	Settings func() *config.Server
 	// BootID returns what changes when the machine restarts, or "" if that is not known.
 	BootID func() string
 	// Missing are the partitions without another replica whose logs the start has not found.
@@ -52,6 +56,8 @@ type Keeper struct {
 	bounds *bounds
 	refill func(Delayed, func())
 	wake   log.Signal
+	// progress is woken when a delayed leader has come a step further.
+	progress log.Signal
 
 	mu      sync.Mutex
 	waiting []*waiter
@@ -62,7 +68,10 @@ type Keeper struct {
 // Open finds the logs that may be short, and delays their leaderships. It must be called when the catalog is filled,
 // before anything else uses it. It never fails, because a broker without the evidence is still better than none.
 func Open(c Config) *Keeper {
-	k := &Keeper{config: c, bounds: newBounds(c), wake: make(log.Signal, 1), idle: make(chan struct{})}
+	k := &Keeper{
+		config: c, bounds: newBounds(c), wake: make(log.Signal, 1), progress: make(log.Signal, 1),
+		idle: make(chan struct{}),
+	}
 	close(k.idle)
 	k.doubts = openDoubts(c)
 	c.Replicas.DelayLeaders(k.mustWait, k.delayed)
@@ -88,20 +97,40 @@ func (k *Keeper) Start(positions Positions) (stop func()) {
 	}
 }
 
-// Idle returns a channel that is closed once no leadership is delayed.
-func (k *Keeper) Idle() <-chan struct{} {
+// AwaitLeaders returns once no leadership is delayed, or none of those has come any further for patience.
+func (k *Keeper) AwaitLeaders(ctx context.Context, patience time.Duration) {
 	k.mu.Lock()
-	defer k.mu.Unlock()
-	return k.idle
+	idle := k.idle
+	k.mu.Unlock()
+	for {
+		select {
+		case <-k.progress:
+			continue
+		case <-idle:
+		case <-time.After(patience):
+		case <-ctx.Done():
+		}
+		return
+	}
 }
 
 // CaughtUp notes that a follower has all that its leader has committed, so that its log is not short any more.
-func (k *Keeper) CaughtUp(p *replica.Partition) { k.doubts.resolve(p.ID()) }
+func (k *Keeper) CaughtUp(p *replica.Partition) {
+	if k.doubts.resolve(p.ID()) {
+		k.doubts.wake.Wake()
+	}
+}
 
-// SettingsChanged must follow a change of the broker's settings, which may have turned the syncs of topics off.
-func (k *Keeper) SettingsChanged() { k.doubts.wake.Wake() }
+// SettingsChanged must follow a change of the broker's settings, which may have turned the syncs of topics on or off.
+func (k *Keeper) SettingsChanged() {
+	if slices.ContainsFunc(k.config.Replicas.Catalog().Unsorted(), k.doubts.awaitsFile) {
+		k.doubts.updateOrRetry()
+	}
+	k.doubts.wake.Wake()
+}
 
-// LogsClosed notes a clean stop. It must follow a successful close of the log directories. k may be nil.
+// LogsClosed notes an orderly stop. It must follow the close of the log directories, whatever that has returned: the
+// logs themselves tell whether their records are synced. k may be nil.
 func (k *Keeper) LogsClosed() {
 	if k != nil {
 		k.doubts.close()

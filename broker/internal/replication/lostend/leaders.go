@@ -128,6 +128,9 @@ func (k *Keeper) release(ctx context.Context, waiting []*waiter, positions Posit
 	if err := k.record(ctx, ready); err != nil {
 		return err
 	}
+	if len(ready) > 0 {
+		defer k.doubts.wake.Wake() // one write of the file for all of them
+	}
 	begun := make([]error, len(ready))
 	_ = controller.InParallel(len(ready), func(i int) error {
 		begun[i] = k.begin(ready[i])
@@ -170,6 +173,7 @@ func askGroups(ctx context.Context, waiting []*waiter, positions Positions) grou
 func (k *Keeper) decide(ctx context.Context, w *waiter, groups groupEnds) (_ bool, err error) {
 	if w.since.IsZero() {
 		w.since = time.Now()
+		k.progress.Wake()
 	}
 	if w.loss != nil {
 		return true, nil
@@ -283,6 +287,7 @@ func (k *Keeper) begin(w *waiter) error {
 	if err == nil {
 		k.doubts.resolve(w.ID())
 		k.config.Replicas.EndDelay(w.Delayed)
+		k.progress.Wake()
 	}
 	return nil
 }
@@ -300,10 +305,20 @@ func (k *Keeper) skipLost(w *waiter) error {
 		invariants.Failf("partition %s continues at offset %d, below its ceiling of %d",
 			w.ID(), w.Log.EndOffset(), w.stored.Ceiling)
 	}
-	if err := w.Log.Flush(); err != nil || !w.alone {
+	if err := syncGap(w); err != nil || !w.alone {
 		return err
 	}
 	return w.Follower.SetHighWatermark(w.loss.Next)
+}
+
+// syncGap makes a gap as durable as the records that will follow it. A log that leaves out syncs needs none: a power
+// cut that takes the gap is a new doubt, and the next gap passes the ceiling that record has stored. Only a topic with
+// an id has a ceiling.
+func syncGap(w *waiter) error {
+	if w.Log.DurableEnd() >= w.loss.Next && w.Topic.ID != [16]byte{} {
+		return nil
+	}
+	return w.Log.Flush()
 }
 
 // repeatTrim deletes what was trimmed while this replica was away.
@@ -311,6 +326,11 @@ func (k *Keeper) repeatTrim(w *waiter, start int64) error {
 	start = min(start, w.Log.EndOffset())
 	if start <= 0 {
 		return nil
+	}
+	if start > w.Log.RecoveryPoint() { // a power cut must not leave the start beyond the end
+		if err := w.Log.Flush(); err != nil {
+			return err
+		}
 	}
 	if start > w.Log.HighWatermark() { // only committed records can be trimmed
 		if err := w.Follower.SetHighWatermark(start); err != nil {

@@ -103,10 +103,38 @@ func (m *Manager) configureLogs(partitions []*Partition) {
 			conf = next
 			forks = mirrorlog.ParseForks(setting.MirrorForks.Of(conf))
 		}
-		p.Log.SetConfig(LogConfig(*conf, m.producerExpiryMs()))
+		c := LogConfig(*conf, m.producerExpiryMs())
+		if m.maySkipSyncs != nil && !m.maySkipSyncs(p.Topic.Name) {
+			c.FlushMessages = 1
+		}
+		p.Log.SetConfig(c)
 		role := p.Log.Mirror()
 		role.SetFork(forks.Of(p.Index)) // before clients can append
 		role.Set(conf.Mirror != "")
+	}
+}
+
+// SyncUnless has every log sync before it acknowledges, whatever flush.messages is, unless maySkip allows its topic not
+// to. maySkip must not block, and ConfigureLogsOf must follow a change of its result.
+func (m *Manager) SyncUnless(maySkip func(topic string) bool) {
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	m.maySkipSyncs = maySkip
+	for _, t := range m.catalog.Unsorted() {
+		if t.Config().FlushMessages > 1 {
+			m.configureLogs(t.Partitions())
+		}
+	}
+}
+
+// ConfigureLogsOf configures the logs of the selected topics again. It needs no topic lock.
+func (m *Manager) ConfigureLogsOf(selected func(topic string) bool) {
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	for _, t := range m.catalog.Unsorted() {
+		if selected(t.Name) {
+			m.configureLogs(t.Partitions())
+		}
 	}
 }
 

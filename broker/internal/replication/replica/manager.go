@@ -79,7 +79,8 @@ type Manager struct {
 
 	mu sync.Mutex
 	// foreign has the topic ids of directories that an earlier topic of the same name has left behind.
-	foreign map[logdir.TopicPartition][16]byte
+	foreign      map[logdir.TopicPartition][16]byte
+	maySkipSyncs func(topic string) bool // see SyncUnless
 }
 
 // NewManager returns the manager of an empty catalog. Topics can be changed after Open.
