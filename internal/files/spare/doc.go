@@ -1,4 +1,4 @@
-// Package spare holds back a little disk space in each log directory, for the steps that free more and for a clean stop.
+// Package spare holds back a little disk space in each log directory, for a stop and the steps that free more.
 //
 // Deleting needs room first: for a new segment, a checkpoint or a change of the metadata. The watermarks keep producers
 // from taking that room, but not other programs. XFS then creates no file, and btrfs does not even overwrite one.

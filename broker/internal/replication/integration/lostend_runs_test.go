@@ -198,7 +198,8 @@ func TestReplicasLeadAfterAPowerCutAlthoughTheTopicSyncsNow(t *testing.T) {
 		c := startLossCluster(t, []int32{1, 2})
 		for _, id := range []int32{1, 2} {
 			c.Brokers[id].Stop()
-			c.StartWith(id, broker.Config{}, defaultFlush, unsynced, "replica.high.watermark.checkpoint.interval.ms", "10")
+			c.StartWith(id, broker.Config{}, defaultFlush, unsynced,
+				"replica.high.watermark.checkpoint.interval.ms", "10")
 			c.WaitForISR(events, 0, 1, 2)
 		}
 		c.write("lost")

@@ -47,7 +47,7 @@ var files = []struct {
 	{"gregor-quorum.old1/raft.db", staysWhole, "an earlier quorum, set aside by a recovery or when the node joined again"},
 	{"gregor-renaming/", temporary, "directories that overlayfs cannot rename, while their files move"},
 	{"gregor-run.json", staysWhole, "marks a node of a cluster; the number of its last run, and whether that has ended"},
-	{"gregor-unsynced.json", staysWhole, "the boot id and the topics while records may be unsynced, and the logs that may be short"},
+	{"gregor-unsynced.json", staysWhole, "the unsynced topics with the boot id, and the logs that may be short"},
 	{"gregor-replicas.ledger", staysWhole, "in a cluster: the changes of replicas that the metadata must have"},
 	{"gregor-retention.ledger", staysWhole, "the cleanup settings that the metadata must have"},
 	{"gregor-revocations.json", staysWhole, "the revocation lists in effect, so that a start refuses older ones"},
