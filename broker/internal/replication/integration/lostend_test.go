@@ -21,6 +21,7 @@ import (
 	"gregor/broker/internal/replication/lostend"
 	"gregor/broker/internal/testkit/brokertest"
 	"gregor/broker/internal/testkit/kafkatest"
+	"gregor/broker/meta"
 	"gregor/internal/logapi/tierlog"
 	"gregor/internal/problem"
 	"gregor/internal/protocol"
@@ -360,7 +361,6 @@ func TestGroupGetsNewRecordsAfterTheOnlyDiskIsLost(t *testing.T) {
 	})
 }
 
-// A leader that stays alone in the ISR never reports its recovery, so each of its starts examines the election again.
 func TestRestartOfTheOnlyReplicaAfterAnUncleanElectionSkipsNoMoreOffsets(t *testing.T) {
 	brokertest.Run(t, func(t testing.TB) {
 		c := startLossCluster(t, []int32{1, 2})
@@ -388,4 +388,27 @@ func (c lossCluster) reassign(replicas ...int32) {
 	r := kafkatest.Do[*kmsg.AlterPartitionAssignmentsResponse](c.Controller().Dial(), 0, request)
 	kafkatest.WantCode(c.T, "reassigning", r.Topics[0].Partitions[0].ErrorCode, nil)
 	brokertest.Settle(c.T)
+}
+
+// Kafka's controller drops the epoch of the election from the state, and raises the leader epoch at each restart.
+func TestRestartOfALoneLeaderSkipsNoOffsetsWithoutTheEpochOfItsElection(t *testing.T) {
+	brokertest.Run(t, func(t testing.TB) {
+		c := startLossCluster(t, []int32{1, 2})
+		c.Brokers[2].Stop()
+		c.WaitForISR(events, 0, 1)
+		c.replaceLeader(1, 2)
+		end := c.write("new") + 1
+		c.Brokers[2].Stop()
+		waittest.Until(t, func() error { return waittest.Equal(c.State(events, 0).Leader, -1) })
+		state := c.State(events, 0)
+		state.UncleanEpoch = nil
+		rewrite := meta.SetOp(meta.PartitionStatePath(events, 0), state.Encode(), meta.AnyVersion)
+		brokertest.Must(t, c.ZooKeeper.Multi(t.Context(), rewrite))
+
+		c.Start(2)
+		c.WaitForISR(events, 0, 2)
+		if next := c.write("next"); next != end {
+			t.Errorf("the log continues at offset %d after a clean restart, want %d", next, end)
+		}
+	})
 }

@@ -15,7 +15,6 @@ import (
 	"gregor/broker/internal/replication/election"
 	"gregor/broker/internal/replication/logend"
 	"gregor/broker/internal/replication/replica"
-	"gregor/broker/meta"
 	"gregor/internal/invariants"
 	"gregor/log/logdir"
 )
@@ -133,7 +132,7 @@ func (k *Keeper) release(ctx context.Context, waiting []*waiter, positions Posit
 	}
 	begun := make([]error, len(ready))
 	_ = controller.InParallel(len(ready), func(i int) error {
-		begun[i] = k.begin(ready[i])
+		begun[i] = k.begin(ctx, ready[i])
 		return nil
 	})
 	k.warn(ready, begun)
@@ -229,16 +228,10 @@ var errSuperseded = errors.New("the metadata names another leader, of which the 
 
 // examineElection gives loss its cause, unless the leader has only restarted since its unclean election.
 func (k *Keeper) examineElection(ctx context.Context, w *waiter, loss *Report) error {
-	data, version, err := k.config.Tree.Get(ctx, meta.PartitionStatePath(w.Topic.Name, w.Index))
+	state, err := k.readState(ctx, w)
 	if err != nil {
 		return err
 	}
-	stored, err := meta.DecodePartitionState(data)
-	if err != nil {
-		return err
-	}
-	var state controller.Partition
-	state.SetState(stored, version)
 	if state.Leader != k.config.Replicas.NodeID() {
 		return errSuperseded
 	}
@@ -275,11 +268,14 @@ func (k *Keeper) record(ctx context.Context, ready []*waiter) error {
 }
 
 // begin continues the log as it was decided, and lets the replica lead.
-func (k *Keeper) begin(w *waiter) error {
+func (k *Keeper) begin(ctx context.Context, w *waiter) error {
 	start := w.stored.startOf(w.Log) // the gap would hide where the epoch of the trim has ended
 	err := k.skipLost(w)
 	if err == nil {
 		err = k.repeatTrim(w, start)
+	}
+	if err == nil && w.Unclean {
+		err = k.reportRecovered(ctx, w)
 	}
 	if err != nil && w.Waits() {
 		return fmt.Errorf("partition %s: %w", w.ID(), err)
