@@ -107,6 +107,10 @@ func (b *instance) knownBrokers() []int32 {
 func (b *instance) newActiveController(
 	session metatree.Tree, fence *controlapi.Fence, s *services,
 ) *activecontroller.Controller {
+	var hasSession func(int32) bool
+	if b.quorum != nil {
+		hasSession = b.quorum.Node.HasSession
+	}
 	active := activecontroller.New(activecontroller.Config{
 		Tree:            session,
 		Metadata:        b.store.Controller,
@@ -119,6 +123,7 @@ func (b *instance) newActiveController(
 		Health:          s.replication.heartbeats,
 		Settings:        b.settings.Current,
 		PrepareTransfer: b.newTransferPreparer(),
+		HasSession:      hasSession,
 		UncleanStart:    !b.store.Dirs.WasClean(),
 		Jobs:            b.jobs,
 		Logger:          b.logger,

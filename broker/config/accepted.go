@@ -31,7 +31,7 @@ const (
 	noControlPlane = "as the controller, gregor uses the inter-broker listener"
 	noEligible     = "a cluster always keeps eligible leader replicas (KIP-966)"
 	noLagCount     = "lag is measured in time; set replica.lag.time.max.ms instead"
-	noUncleanTimer = "an unclean election is held as soon as it is possible, not periodically"
+	noUncleanTimer = "an unclean election is held when it is needed, not periodically"
 	noPeerTuning   = "gregor chooses these limits of the connections between brokers itself"
 	allAcks        = "a commit always waits for all in-sync replicas"
 	noProtocolPin  = "brokers negotiate the versions of their requests"

@@ -5,6 +5,7 @@ import (
 	"errors"
 	"maps"
 	"slices"
+	"time"
 
 	"gregor/broker/controller"
 	"gregor/broker/internal/core/cluster"
@@ -74,7 +75,11 @@ func (t *term) refreshBrokers(ctx context.Context) error {
 	}
 	before := t.setLive(live)
 	left := missingFrom(live, before)
-	changed := slices.Concat(left, missingFrom(before, live))
+	arrived := missingFrom(before, live)
+	for _, id := range arrived {
+		t.arrivals[id] = time.Now()
+	}
+	changed := slices.Concat(left, arrived)
 	if len(changed) == 0 {
 		return nil
 	}

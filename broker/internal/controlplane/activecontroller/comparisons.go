@@ -60,15 +60,21 @@ func (t *term) failover(d *decision, c election.Conditions) (controller.Partitio
 	known := t.comparisonOf(id, d.Topic.ID, held.LeaderEpoch)
 	now := time.Now()
 	c.Overdue = now.Sub(known.began) >= secondLogWait
+	postponed := t.postponesUnclean(held, c, known)
+	c.Unclean = c.Unclean && !postponed
 	needs := election.Compare(held, c)
 	c.Logs, c.Comparing = t.inquire(id, known, needs.Ask)
 	if t.awaitsAbsent(id, known, needs) || c.Comparing {
 		return held, reason
 	}
 	next, reason := election.Failover(d.Next, c)
-	if next.Leader != election.NoLeader || needs.Ask == nil {
+	switch {
+	case next.Leader != election.NoLeader:
+		// The comparison ends when the election is stored. A write that fails must not start its waits again.
+	case needs.Ask == nil && !postponed:
 		delete(t.comparisons, id)
-	} else if known.repeatAt.IsZero() {
+	case known.repeatAt.IsZero():
+		// No event says that a log has changed, or that a broker has given up its start.
 		known.repeatAt = now.Add(compareAgainDelay)
 		t.revisitAfter(compareAgainDelay, id)
 	}
@@ -88,6 +94,17 @@ func (t *term) comparisonOf(id logdir.TopicPartition, topicID [16]byte, leaderEp
 		c.leaderEpoch, c.repeatAt = leaderEpoch, time.Time{}
 	}
 	return c
+}
+
+// logs returns the responses so far.
+func (c *comparison) logs() map[int32]election.LogEnd {
+	logs := make(map[int32]election.LogEnd)
+	for broker, q := range c.inquiries {
+		if q.end != nil {
+			logs[broker] = *q.end
+		}
+	}
+	return logs
 }
 
 // inquire returns the logs that the brokers have described, and whether a response is still due. It queues the

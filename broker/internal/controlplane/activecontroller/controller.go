@@ -5,6 +5,7 @@ import (
 	"log/slog"
 	"strings"
 	"sync/atomic"
+	"time"
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 
@@ -38,6 +39,9 @@ type Config struct {
 	Settings func() *config.Server
 	// PrepareTransfer is called before a leader is moved by plan.
 	PrepareTransfer PrepareTransfer
+	// HasSession reports whether a node takes part in the built-in quorum, which it does before it opens its logs. It is
+	// nil on ZooKeeper.
+	HasSession func(id int32) bool
 	// UncleanStart makes the first activation start new leader epochs, because this broker may have lost records.
 	UncleanStart bool
 	Jobs         *jobs.Supervisor
@@ -63,6 +67,8 @@ type Controller struct {
 	logger   *slog.Logger
 
 	prepareTransfer PrepareTransfer
+	hasSession      func(id int32) bool
+	created         time.Time
 
 	term       atomic.Pointer[term] // nil unless active
 	bumpEpochs bool
@@ -79,7 +85,7 @@ func New(c Config) *Controller {
 		nodeID: c.Replicas.NodeID(), tree: c.Tree, control: c.Metadata, events: c.Events,
 		replicas: c.Replicas, catalog: c.Replicas.Catalog(), topics: c.Topics, cluster: c.Cluster, fence: c.Fence,
 		dialer: c.Dialer, health: c.Health, settings: c.Settings, jobs: c.Jobs, logger: c.Logger,
-		prepareTransfer: c.PrepareTransfer, bumpEpochs: c.UncleanStart,
+		prepareTransfer: c.PrepareTransfer, hasSession: c.HasSession, created: time.Now(), bumpEpochs: c.UncleanStart,
 	}
 }
 

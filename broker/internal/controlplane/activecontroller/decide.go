@@ -70,7 +70,15 @@ func (t *term) elect(ctx context.Context, stored []controller.Topic, offline off
 			}
 		}
 	}
-	return t.commit(ctx, decisions)
+	if err := t.commit(ctx, decisions); err != nil {
+		return err
+	}
+	for i := range decisions {
+		if d := &decisions[i]; d.elected() {
+			delete(t.comparisons, logdir.TopicPartition{Topic: d.Topic.Name, Partition: d.Number})
+		}
+	}
+	return nil
 }
 
 // decide handles failures first, so that requests see a state that fits the brokers.

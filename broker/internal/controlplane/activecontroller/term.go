@@ -7,6 +7,7 @@ import (
 	"slices"
 	"sync"
 	"sync/atomic"
+	"time"
 
 	"gregor/broker/controller"
 	"gregor/broker/internal/controlplane/automove"
@@ -52,6 +53,7 @@ type term struct {
 	toolJobs    map[string]*toolJob            // by path
 	comparisons map[logdir.TopicPartition]*comparison
 	unsent      map[int32][]*inquiry // by broker
+	arrivals    map[int32]time.Time  // when brokers have last registered during this term
 
 	mu          sync.Mutex
 	requested   automove.Requests                         // by operators, since package automove last asked
@@ -71,7 +73,8 @@ func newTerm(c *Controller) *term {
 		backlog: map[string]*work{}, removed: map[string]map[replicaID]bool{},
 		completing: map[logdir.TopicPartition]bool{}, toolJobs: map[string]*toolJob{},
 		comparisons: map[logdir.TopicPartition]*comparison{}, unsent: map[int32][]*inquiry{},
-		watches: map[string]func(){}, stopping: map[int32]int64{}, reassigning: map[string]map[int32]controller.Partition{},
+		arrivals: map[int32]time.Time{},
+		watches:  map[string]func(){}, stopping: map[int32]int64{}, reassigning: map[string]map[int32]controller.Partition{},
 	}
 	t.legacy.Store(new([]int32))
 	t.ctx, t.cancel = context.WithCancel(context.Background())

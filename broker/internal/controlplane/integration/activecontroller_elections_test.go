@@ -5,6 +5,7 @@ import (
 	"errors"
 	"strings"
 	"testing"
+	"time"
 
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
@@ -90,17 +91,15 @@ func TestUncleanElection(t *testing.T) {
 
 			allow(c)
 			c.waitForLeader(2, "first")
-			if state := c.State("a", 0); state.LeaderRecoveryState != 1 || c.active().Stats().UncleanElections != 1 {
-				t.Errorf("state %+v, stats %+v", state, c.active().Stats())
+			c.wantUncleanElections(1)
+			if state := c.State("a", 0); state.LeaderRecoveryState != 0 {
+				t.Errorf("the leader serves and has not reported its recovery: %+v", state)
 			}
 			if state := c.State(systemtopic.Offsets, 0); state.Leader != -1 {
 				t.Errorf("the state of the internal topic is %+v", state)
 			}
 			c.Start(1)
 			c.WaitForISR("a", 0, 1, 2)
-			if state := c.State("a", 0); state.LeaderRecoveryState != 0 {
-				t.Errorf("after a change of the ISR, the state is %+v", state)
-			}
 		})
 	}
 }
@@ -122,18 +121,25 @@ func TestUncleanElectionWithUnknownOutcomeIsLogged(t *testing.T) {
 	brokertest.Run(t, func(t testing.TB) {
 		var logged kafkatest.LogBuffer
 		b := brokertest.StartPaused(t, broker.Config{Logger: textLogger(&logged)}, t.TempDir(),
-			"unclean.leader.election.enable", "true")
+			"unclean.leader.election.enable", "true", "gregor.broker.heartbeat.timeout.ms", "0")
 		b.Change(brokertest.UnreachableBroker(7), brokertest.ToolTopic("a", `"0":[8,7]`))
 		b.Until("it is led", func() bool { return b.Cluster().Snapshot().IsLive(7) && b.Shows("a", "7:0:0")() })
+		b.Change(meta.DeleteOp(meta.BrokerPath(7), meta.AnyVersion), brokertest.UnreachableBroker(8))
+		b.Until("it has no leader", b.Shows("a", "-1:1:5"))
 		b.Session.Intercept(func(c brokertest.Call) error {
 			if c.Ops != nil {
 				return context.DeadlineExceeded
 			}
 			return nil
 		})
-		b.Change(meta.DeleteOp(meta.BrokerPath(7), meta.AnyVersion), brokertest.UnreachableBroker(8))
-		_ = b.HandleEvent(meta.BrokersPath) // fails like the write
-		waittest.For(t, func() bool { return strings.Contains(logged.String(), "unclean leader election may have") })
+		b.Until("it is logged", func() bool { return strings.Contains(logged.String(), "unclean leader election may have") })
+
+		b.Session.Intercept(nil)
+		failed := time.Now()
+		b.Until("the write is repeated", b.Shows("a", "8:2:0"))
+		if waited := time.Since(failed); waited > 15*time.Second {
+			t.Errorf("the election has waited for another %v", waited)
+		}
 	})
 }
 

@@ -123,3 +123,27 @@ func TestLoneUnverifiedMemberIsComparedWithAllReplicas(t *testing.T) {
 		t.Errorf("the comparison is %+v", got)
 	}
 }
+
+func TestProspects(t *testing.T) {
+	type logs = map[int32]election.LogEnd
+	ahead := election.LogEnd{Offset: 7, HighWatermark: 6}
+	for name, tt := range map[string]struct {
+		before, elr, unverified, offline, legacy string
+		logs                                     logs
+		want                                     string
+	}{
+		"absent members":      {before: "123 x 1", elr: "2", want: "12"},
+		"offline replica":     {before: "123 x 1", elr: "2", offline: "1", want: "2"},
+		"legacy in the ELR":   {before: "123 x 1", elr: "2", legacy: "12", want: "1"},
+		"from an earlier run": {before: "123 x 1", unverified: "1"},
+		"no response yet":     {before: "123 x 12", unverified: "1", logs: logs{3: ahead}, want: "12"},
+		"known to be short":   {before: "123 x 12", unverified: "1", logs: logs{1: {Offset: 5}, 3: ahead}, want: "2"},
+	} {
+		p, c := parse(tt.before), brokers("--H")
+		p.ELR, p.Unverified = ids(tt.elr), ids(tt.unverified)
+		c.Offline, c.Legacy, c.Logs = ids(tt.offline), ids(tt.legacy), tt.logs
+		if got := election.Prospects(p, c); !slices.Equal(got, ids(tt.want)) {
+			t.Errorf("%s: got %v, want %v", name, got, ids(tt.want))
+		}
+	}
+}

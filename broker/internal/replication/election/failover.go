@@ -61,7 +61,7 @@ func (c Conditions) fillVacancy(p controller.Partition) (next controller.Partiti
 		return c.electCleanly(p, leader), fmt.Sprintf("broker %d is an eligible leader replica", leader)
 	case leader != NoLeader:
 		return c.electCleanly(p, leader), fmt.Sprintf("broker %d is back", leader)
-	case c.mayElectUncleanly(p):
+	case c.MayElectUncleanly(p):
 		if unclean, err := Unclean(p, c); err == nil {
 			return unclean, UncleanReason
 		}
@@ -69,10 +69,10 @@ func (c Conditions) fillVacancy(p controller.Partition) (next controller.Partiti
 	return p, ""
 }
 
-// mayElectUncleanly reports whether the controller may hold an unclean election by itself. The replicas that a
+// MayElectUncleanly reports whether the controller may hold an unclean election by itself. The replicas that a
 // reassignment adds do not make one possible: an empty one would lead, the reassignment would be complete, and the only
 // copy would be deleted when its broker returns.
-func (c Conditions) mayElectUncleanly(p controller.Partition) bool {
+func (c Conditions) MayElectUncleanly(p controller.Partition) bool {
 	return c.Unclean && len(c.healthy(p, without(p.Replicas, p.Adding))) > 0
 }
 

@@ -72,7 +72,7 @@ func Compare(p controller.Partition, c Conditions) Comparison {
 	case p.LeaderEpoch < 0 || len(p.Replicas) == 1:
 		return Comparison{}
 	case len(candidates) > 1 || c.cleanLeader(p) != NoLeader:
-	case c.mayElectUncleanly(p):
+	case c.MayElectUncleanly(p):
 		candidates, pool = c.healthy(p, p.Replicas), p.Replicas
 	case len(candidates) == 1 && len(pool) > 1:
 		return Comparison{Ask: c.healthy(p, p.Replicas), Absent: without(pool, candidates), Alone: true}
@@ -119,14 +119,27 @@ func (c Conditions) cleanLeader(p controller.Partition) int32 {
 	return BestLog(union(verified, compared), c.Logs)
 }
 
+// Prospects returns the members of the ISR and ELR that a clean election may still choose, whether or not their brokers
+// are there: nothing says that their logs are unusable.
+func Prospects(p controller.Partition, c Conditions) []int32 {
+	electable := within(p.Replicas, slices.Concat(p.ISR, without(p.ELR, c.Legacy)))
+	return filter(without(electable, c.Offline), func(id int32) bool {
+		return !slices.Contains(p.Unverified, id) || !c.knownToBeOld(p, id)
+	})
+}
+
 // knownToBeOld reports whether something shows that the log of an unverified member lacks committed records.
 func (c Conditions) knownToBeOld(p controller.Partition, id int32) bool {
 	if len(members(p)) == 1 {
 		return true // Restarted marks the last member only if it is Outdated
 	}
+	own, ok := c.Logs[id]
+	if !ok {
+		return false
+	}
 	for _, other := range c.Logs {
 		// What was committed before an unclean election may have been given up.
-		if other.HighWatermark > c.Logs[id].Offset && other.Epoch >= p.UncleanEpoch {
+		if other.HighWatermark > own.Offset && other.Epoch >= p.UncleanEpoch {
 			return true
 		}
 	}
