@@ -51,6 +51,17 @@ type Cut struct {
 	End       int64 `json:"end_offset,string"`
 
 	of Partition
+	// below is the offset that was asked for. NewStart is lower if skipped offsets come before it.
+	below int64
+}
+
+// cutOf plans the deletion of the records below an offset, by the rule with which the leader chooses the new start.
+func cutOf(p Partition, below int64) Cut {
+	cut := Cut{Partition: p.Partition, OldStart: p.Start, NewStart: below, End: p.End, of: p, below: below}
+	if below > p.Start {
+		cut.NewStart = max(p.Skips.StartFor(below), p.Start)
+	}
+	return cut
 }
 
 // Records returns how many offsets the cut deletes, without those that a restore has skipped.
@@ -70,15 +81,15 @@ func PlanTrim(ctx context.Context, c Cluster, t Trim) (plan TrimPlan, err error)
 	}
 	plan.Cuts = []Cut{}
 	for i, p := range t.Partitions {
-		cut := Cut{Partition: p.Partition, OldStart: p.Start, NewStart: starts[i], End: p.End, of: p}
+		cut := cutOf(p, starts[i])
 		switch {
-		case cut.NewStart > cut.End: // an offset meant for another partition, or a Unix time, must not empty this one
-			return TrimPlan{}, invalid(FixBeyondEnd, "%v ends at offset %d, before %d", p.ID, cut.End, cut.NewStart)
-		case cut.NewStart > cut.OldStart, t.Token != "" && cut.NewStart > 0: // retention may have passed an offset of the token
+		case cut.below > cut.End: // an offset meant for another partition, or a Unix time, must not empty this one
+			return TrimPlan{}, invalid(FixBeyondEnd, "%v ends at offset %d, before %d", p.ID, cut.End, cut.below)
+		case cut.NewStart > cut.OldStart, t.Token != "" && cut.below > 0: // retention may have passed an offset of the token
 			plan.Cuts = append(plan.Cuts, cut)
 			plan.Records += cut.Records()
-		case p.Start > 0:
-			cut.NewStart = p.Start
+		case max(p.Start, cut.below) > 0:
+			cut.NewStart, cut.below = p.Start, max(p.Start, cut.below)
 			plan.repeated = append(plan.repeated, cut)
 		}
 	}
@@ -135,8 +146,8 @@ func (t Trim) encode(cuts []Cut) string {
 	token, sum := make([]byte, crc32.Size), crc32.NewIEEE()
 	fmt.Fprint(sum, t.Input)
 	for _, cut := range cuts {
-		token = kbin.AppendVarlong(kbin.AppendVarint(token, cut.Partition), cut.NewStart)
-		fmt.Fprintln(sum, cut.of.TopicID, cut.of.LeaderEpoch, cut.Partition, cut.NewStart)
+		token = kbin.AppendVarlong(kbin.AppendVarint(token, cut.Partition), cut.below)
+		fmt.Fprintln(sum, cut.of.TopicID, cut.of.LeaderEpoch, cut.Partition, cut.below)
 	}
 	binary.BigEndian.PutUint32(token, sum.Sum32())
 	return base64.RawURLEncoding.EncodeToString(token)
@@ -165,7 +176,7 @@ func (p TrimPlan) Apply(ctx context.Context, c Cluster) error {
 		for _, cut := range cuts {
 			deletes[cut.Partition] = cut.NewStart > cut.OldStart
 			topic.Partitions = append(topic.Partitions,
-				kmsg.DeleteRecordsRequestTopicPartition{Partition: cut.Partition, Offset: cut.NewStart})
+				kmsg.DeleteRecordsRequestTopicPartition{Partition: cut.Partition, Offset: cut.below})
 		}
 		req := kmsg.NewPtrDeleteRecordsRequest()
 		req.Topics = append(req.Topics, topic)

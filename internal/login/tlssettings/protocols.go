@@ -85,13 +85,6 @@ func (get Lookup) protocols(lowest, highest uint16, available []*tls.CipherSuite
 	return p, nil
 }
 
-// HasWeakSuite reports whether a value of SuitesKey names a suite that is too weak to be among the defaults.
-func HasWeakSuite(suites config.Setting) bool {
-	return slices.ContainsFunc(items(suites), func(name string) bool {
-		return slices.ContainsFunc(tls.InsecureCipherSuites(), func(s *tls.CipherSuite) bool { return s.Name == ianaName(name) })
-	})
-}
-
 func items(s config.Setting) []string {
 	return strings.FieldsFunc(s.Value, func(r rune) bool { return r == ',' || unicode.IsSpace(r) })
 }

@@ -10,7 +10,6 @@ import (
 	"gregor/broker/config"
 	"gregor/broker/internal/core/setting"
 	"gregor/internal/admin/origin"
-	"gregor/internal/login/tlssettings"
 )
 
 // The keys of which the summary speaks, and those whose effect is not simply their value.
@@ -52,16 +51,12 @@ func nameOf(listener, mechanism, key string) string {
 func isEmpty(text string) bool { return text == "" }
 
 // isWorthRemembering is false for a default, which only a newly written line can change. The addresses of listeners are
-// the exception, because their defaults depend on other settings. A list of cipher suites that is weaker than the
-// default protects nothing either.
+// the exception, because their defaults depend on other settings.
 //
 // Two kinds of dynamic setting are left out as well. One for all brokers can be deleted while a node is down, and a
 // secret is dropped with the operator's consent if it cannot be decrypted. Neither can be lost by a slip.
 func (r reading) isWorthRemembering() bool {
 	if r.source.Dynamic && (!config.IsPerBroker(r.source.Key) || config.IsSecret(r.source.Key)) {
-		return false
-	}
-	if r.key.Name == tlssettings.SuitesKey && tlssettings.HasWeakSuite(r.source) {
 		return false
 	}
 	return r.source.Given() || r.key.Where == setting.KafkaListeners
