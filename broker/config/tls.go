@@ -78,7 +78,7 @@ func tlsHandshakeKeys() []key {
 			access: setting.Harmless(),
 			doc:    "Highest TLS version of connections to other brokers."},
 		{name: "ssl.cipher.suites", typ: List, dynamic: true,
-			access: setting.By(setting.Restricts).On(setting.TLSListeners),
+			access: setting.Access{Order: setting.Restricts, Where: setting.TLSListeners, SafeDefault: true},
 			doc: "Allowed cipher suites, by their IANA names; empty for safe defaults. " +
 				"TLS 1.3 needs TLS_AES_128_GCM_SHA256."},
 		{name: "ssl.endpoint.identification.algorithm", typ: String, def: "https", dynamic: true,

@@ -42,6 +42,8 @@ type Access struct {
 	Protection string
 	// EmptyIsAValue says that operators leave this key empty on purpose. For other keys, empty means lost.
 	EmptyIsAValue bool
+	// SafeDefault says that a Restricts key may be removed, although another value may not take its place unnoticed.
+	SafeDefault bool
 	// Waiver is a boolean key with which operators say that they go without this one.
 	Waiver string
 }
@@ -157,19 +159,22 @@ func (a Access) AdmitsMore(now, before string) bool {
 	return false
 }
 
-// Weakens is AdmitsMore, except that a list of ranked items is as strong as its weakest one. It decides what is refused.
-// What a cluster stores follows from AdmitsMore, because nodes of different releases must come to the same result.
+// Weakens is AdmitsMore without the changes to a value that is as safe. It decides what is refused. What a cluster
+// stores follows from AdmitsMore, because nodes of different releases must come to the same result.
 func (a Access) Weakens(now, before string) bool {
-	if a.Order == MoreItems && a.Ranks != nil {
+	switch {
+	case a.SafeDefault && now == "":
+		return false
+	case a.Order == MoreItems && a.Ranks != nil:
 		return a.weakestRank(now) > a.weakestRank(before)
 	}
 	return a.AdmitsMore(now, before)
 }
 
-// weakestRank leaves out the items that are not listed, which have no effect.
+// weakestRank divides a list as the TLS settings do, also at white space. Items that are not listed have no effect.
 func (a Access) weakestRank(list string) int {
 	weakest := -1
-	for _, item := range a.items(list) {
+	for _, item := range strings.Fields(strings.ReplaceAll(list, ",", " ")) {
 		weakest = max(weakest, slices.Index(a.Ranks, strings.ToLower(item)))
 	}
 	return weakest
