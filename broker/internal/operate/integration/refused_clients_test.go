@@ -206,6 +206,7 @@ func TestAClientsTextStaysInQuotes(t *testing.T) {
 	if !strings.Contains(said, "topic delete") || strings.Contains(outside, "topic delete") {
 		t.Errorf("the explanation says: %s", said)
 	}
+	webtest.For(b).Get("/clients/refusals").Want(http.StatusOK, "The error was ", `ServerAssignor x\`)
 }
 
 func TestAutomaticCreationWithTooFewBrokers(t *testing.T) {

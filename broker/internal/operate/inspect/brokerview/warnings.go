@@ -86,7 +86,7 @@ func warningOf(p problem.Problem) Warning {
 	return w
 }
 
-// sentence capitalizes the first word, unless it may be a name that has to be typed as it is.
+// capitalized capitalizes the first word, unless it may be a name that has to be typed as it is.
 func capitalized(text string) string {
 	word, _, _ := strings.Cut(text, " ")
 	if word != "" && word != "gregor" && strings.Trim(word, "abcdefghijklmnopqrstuvwxyz,") == "" {
