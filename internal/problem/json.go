@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"encoding/json"
 	"slices"
+	"strings"
 
 	"gregor/internal/problem/advice"
 )
@@ -52,6 +53,11 @@ func (p *Problem) UnmarshalJSON(data []byte) error {
 		e.Kind = olderKind(e.Name)
 	}
 	*p = Problem{e.Kind, e.Subject, cmp.Or(e.Cause, e.Text), e.Detail, e.Fix, e.Command, e.Advice, e.Fails, e.Imminent}
+	if p.Advice == nil && p.Command != "" { // release 0.8 does not say where its fix repeats the command
+		if before, after, repeats := strings.Cut(p.Fix, string(p.Command)); repeats {
+			*p = p.WithFix("%s%s%s", before, p.Command, after)
+		}
+	}
 	return nil
 }
 

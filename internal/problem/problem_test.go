@@ -30,6 +30,17 @@ func TestEachKindHasAnAlert(t *testing.T) {
 	}
 }
 
+func TestCommandInTheFixOfRelease08(t *testing.T) {
+	const sent = `{"kind":"a","impact":"note","cause":"c","fix":"run gregor health now","command":"gregor health"}`
+	var p problem.Problem
+	if err := json.Unmarshal([]byte(sent), &p); err != nil {
+		t.Fatal(err)
+	}
+	if got := p.Text().With(" -b x"); got != "c; run gregor health -b x now" {
+		t.Errorf("got %q", got)
+	}
+}
+
 func TestJSONAcrossReleases(t *testing.T) {
 	type older struct {
 		Kind  string `json:"kind"`

@@ -132,7 +132,7 @@ func (all *Texts) AddAll(texts []Text) (plain []string) {
 // For returns the text for which Add has returned plain. Any other string is prose without commands.
 func (all Texts) For(plain string) Text {
 	for _, pieces := range all {
-		if Text(pieces).String() == plain {
+		if len(pieces) > 1 && Text(pieces).String() == plain {
 			return pieces
 		}
 	}
