@@ -12,19 +12,22 @@ import (
 	"unicode"
 
 	"github.com/twmb/franz-go/pkg/kerr"
+
+	"gregor/internal/problem/advice"
 )
 
 // codedError is a message for the user with Kafka's error code, from which the console derives its HTTP status.
 type codedError struct {
 	code *kerr.Error
-	text string
+	text advice.Text
 }
 
-func (e codedError) Error() string { return e.text }
-func (e codedError) Unwrap() error { return e.code }
+func (e *codedError) Error() string     { return e.text.String() }
+func (e *codedError) Text() advice.Text { return e.text }
+func (e *codedError) Unwrap() error     { return e.code }
 
 func errorf(code *kerr.Error, format string, args ...any) error {
-	return codedError{code, fmt.Sprintf(format, args...)}
+	return &codedError{code, advice.Textf(format, args...)}
 }
 
 // ResponseError returns the error in a response, or nil. The broker's message is made safe for a terminal.

@@ -13,6 +13,7 @@ import (
 
 	"gregor/internal/admin/consequence"
 	"gregor/internal/admin/placement"
+	"gregor/internal/problem/advice"
 )
 
 // ChangesPerRequest keeps each request short: a controller writes to its metadata for each partition or topic in it.
@@ -53,8 +54,9 @@ func CheckMoves(
 	settings, err := ReadReplication(ctx, c, Target{}, topics)
 	for _, topic := range topics {
 		if n, least := lowered[topic], settings[topic].MinISR; least > n {
-			return errorf(kerr.InvalidReplicationFactor, "topic %q has %s=%d, which is more than %s; lower it first: "+
-				"gregor config set %[2]s=%[5]d --topic %[1]s", topic, MinISRKey, least, english.Plural(n, "replica", ""), n)
+			lower := advice.Command("config set", fmt.Sprintf("%s=%d", MinISRKey, n), "--topic", topic)
+			return errorf(kerr.InvalidReplicationFactor, "topic %q has %s=%d, which is more than %s; lower it first: %s",
+				topic, MinISRKey, least, english.Plural(n, "replica", ""), lower)
 		}
 	}
 	return err

@@ -22,7 +22,7 @@ func mayImport() map[string][]string {
 		"internal/login":    {"broker/config", "internal/files", "internal/login"},
 		"internal/schema":   {"internal/files", "internal/limits", "internal/protocol", "internal/schema"},
 		"internal/admin": {"broker/config", "broker/controller", "broker/quota", "log/batch", "internal/admin", "internal/files",
-			"internal/limits", "internal/logapi/tierlog", "internal/protocol", "internal/schema"},
+			"internal/limits", "internal/logapi/tierlog", "internal/problem/advice", "internal/protocol", "internal/schema"},
 		"internal/testkit": {"broker/peers", "internal/admin/inventory", "internal/problem", "internal/protocol", "log/batch"},
 
 		// Its files share a disk with the logs.
