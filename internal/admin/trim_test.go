@@ -15,7 +15,8 @@ func TestCutStaysBeforeSkippedOffsets(t *testing.T) {
 		{start: 500, below: next, wantStart: 500},
 		{start: 100, below: next + 1, wantStart: next + 1, wantRecords: 1},
 	} {
-		p := Partition{Start: c.start, End: next + 10, Skips: tierlog.Skips{{From: 100, To: next}}}
+		var p Partition
+		p.Start, p.End, p.Skips = c.start, next+10, tierlog.Skips{{From: 100, To: next}}
 		if cut := cutOf(p, c.below); cut.NewStart != c.wantStart || cut.Records() != c.wantRecords || cut.below != c.below {
 			t.Errorf("%+v: got %+v with %d records", c, cut, cut.Records())
 		}
