@@ -191,6 +191,61 @@ func TestTopicSyncsUntilTheFileNamesIt(t *testing.T) {
 	})
 }
 
+func TestManyUnsyncedTopicsShareTheWritesOfTheFile(t *testing.T) {
+	brokertest.Run(t, func(t testing.TB) {
+		const topics = 100
+		m := startMachine(t)
+		var writes atomic.Int64
+		release := make(chan struct{})
+		m.faults.Observe(func(op faultfs.Op) {
+			if op.Kind == faultfs.Create && strings.Contains(op.Name, lostend.DoubtsFile) && writes.Add(1) > 10 {
+				<-release // a request that waited for this write would never end
+			}
+		})
+		client := m.Dial()
+		for i := range topics {
+			client.CreateTopic(fmt.Sprint("topic-", i), 1, "flush.messages", unsynced)
+		}
+		close(release)
+		waittest.Until(t, func() error {
+			data, _ := os.ReadFile(m.doubtsFile())
+			return waittest.Equal(strings.Count(string(data), "topic-"), topics)
+		})
+	})
+}
+
+func TestGroupShowsTheLossOfARunThatLeftNoFile(t *testing.T) {
+	brokertest.Run(t, func(t testing.TB) {
+		m := startMachine(t)
+		client := m.Dial()
+		client.CreateTopic(events, 1, "flush.messages", unsynced)
+		writeEvent(m.Broker, "a")
+		client.FindCoordinator("readers")
+		kafkatest.Retry(t, func() int16 { return client.CommitOffset("readers", events, 1) })
+		m.cutPower()
+		brokertest.Must(t, os.Remove(m.doubtsFile()))
+		brokertest.Must(t, os.Truncate(filepath.Join(m.dir, events+"-0", "00000000000000000000.log"), 0))
+		m.start()
+		wantGap(m.Broker, true)
+	})
+}
+
+func TestGapOfAnUncleanElectionIsSynced(t *testing.T) {
+	brokertest.Run(t, func(t testing.TB) {
+		c := startLossCluster(t, []int32{1, 2}, "flush.messages", unsynced, "unclean.leader.election.enable", "true")
+		c.write("a")
+		c.Brokers[2].Stop()
+		c.WaitForISR(events, 0, 1)
+		c.write("lost")
+		c.Brokers[1].Stop()
+		c.startOnBoot(2, "first")
+		next := c.write("new")
+		if synced := c.Brokers[2].Partition(events, 0).Log.RecoveryPoint(); next < tierlog.MinSkipped || synced < next {
+			t.Errorf("the log continues at offset %d, and is synced below %d", next, synced)
+		}
+	})
+}
+
 // A log without syncs may end below its checkpointed high watermark. With syncs that is damage, which takes the
 // replica out of the elections.
 func TestReplicasLeadAfterAPowerCutAlthoughTheTopicSyncsNow(t *testing.T) {

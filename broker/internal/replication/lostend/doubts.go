@@ -21,6 +21,9 @@ import (
 	"gregor/log/logdir"
 )
 
+// fewTopics is how many topics may each cost their request a write of DoubtsFile. Further ones sync for a moment longer.
+const fewTopics = 8
+
 // doubt is why a log may end earlier than it did before the start of the broker. The values are stored.
 type doubt int8
 
@@ -72,6 +75,8 @@ func findDoubts(c Config, unsynced topicSet) map[logdir.TopicPartition]doubt {
 	if last.Boot != c.BootID() {
 		crash = powerCut
 	}
+	// Apache Kafka and release 0.7 leave no file. This only has the groups asked, so it cannot invent a loss.
+	unnoted := last.Boot == "" && !c.Dirs.WasClean()
 	missing := map[logdir.TopicPartition]bool{}
 	for _, id := range c.Missing {
 		missing[id.TopicPartition] = true
@@ -85,7 +90,7 @@ func findDoubts(c Config, unsynced topicSet) map[logdir.TopicPartition]doubt {
 			if unsynced.has(t.Name) {
 				found = max(found, crash)
 			}
-			if missing[p.ID()] || hasUnknownEnd(p) {
+			if missing[p.ID()] || hasUnknownEnd(p) || (unnoted && isUnsynced(t)) {
 				found = max(found, unproven)
 			}
 			if found != noDoubt {
@@ -141,10 +146,10 @@ func (d *doubts) awaitsFile(t *replica.Topic) bool {
 // notice follows a change of a topic's configuration.
 func (d *doubts) notice(t *replica.Topic) {
 	switch {
-	case d.awaitsFile(t):
+	case d.awaitsFile(t) && len(*d.allowed.Load()) < fewTopics:
 		d.updateOrRetry() // the change takes effect before its request is answered
-	case !isUnsynced(t) && d.allowed.Load().has(t.Name):
-		d.wake.Wake() // the sync of what the topic has written may take long
+	case isUnsynced(t) != d.allowed.Load().has(t.Name):
+		d.wake.Wake() // the job names many topics in one write, and has the time to sync what a topic has written
 	}
 }
 

@@ -309,9 +309,9 @@ func (k *Keeper) skipLost(w *waiter) error {
 
 // syncGap makes a gap as durable as the records that will follow it. A log that leaves out syncs needs none: a power
 // cut that takes the gap is a new doubt, and the next gap passes the ceiling that record has stored. Only a topic with
-// an id has a ceiling.
+// an id has a ceiling. The gap of an unclean election is always synced, because the mark that has led to it is cleared.
 func syncGap(w *waiter) error {
-	if w.Log.DurableEnd() >= w.loss.Next && w.Topic.ID != [16]byte{} {
+	if !w.Unclean && w.Log.DurableEnd() >= w.loss.Next && w.Topic.ID != [16]byte{} {
 		return nil
 	}
 	return w.Log.Flush()
