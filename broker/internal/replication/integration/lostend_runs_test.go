@@ -214,22 +214,6 @@ func TestManyUnsyncedTopicsShareTheWritesOfTheFile(t *testing.T) {
 	})
 }
 
-func TestGroupShowsTheLossOfARunThatLeftNoFile(t *testing.T) {
-	brokertest.Run(t, func(t testing.TB) {
-		m := startMachine(t)
-		client := m.Dial()
-		client.CreateTopic(events, 1, "flush.messages", unsynced)
-		writeEvent(m.Broker, "a")
-		client.FindCoordinator("readers")
-		kafkatest.Retry(t, func() int16 { return client.CommitOffset("readers", events, 1) })
-		m.cutPower()
-		brokertest.Must(t, os.Remove(m.doubtsFile()))
-		brokertest.Must(t, os.Truncate(filepath.Join(m.dir, events+"-0", "00000000000000000000.log"), 0))
-		m.start()
-		wantGap(m.Broker, true)
-	})
-}
-
 func TestGapOfAnUncleanElectionIsSynced(t *testing.T) {
 	brokertest.Run(t, func(t testing.TB) {
 		c := startLossCluster(t, []int32{1, 2}, "flush.messages", unsynced, "unclean.leader.election.enable", "true")

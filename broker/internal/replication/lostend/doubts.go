@@ -75,8 +75,6 @@ func findDoubts(c Config, unsynced topicSet) map[logdir.TopicPartition]doubt {
 	if last.Boot != c.BootID() {
 		crash = powerCut
 	}
-	// Apache Kafka and release 0.7 leave no file. This only has the groups asked, so it cannot invent a loss.
-	unnoted := last.Boot == "" && !c.Dirs.WasClean()
 	missing := map[logdir.TopicPartition]bool{}
 	for _, id := range c.Missing {
 		missing[id.TopicPartition] = true
@@ -90,7 +88,7 @@ func findDoubts(c Config, unsynced topicSet) map[logdir.TopicPartition]doubt {
 			if unsynced.has(t.Name) {
 				found = max(found, crash)
 			}
-			if missing[p.ID()] || hasUnknownEnd(p) || (unnoted && isUnsynced(t)) {
+			if missing[p.ID()] || hasUnknownEnd(p) {
 				found = max(found, unproven)
 			}
 			if found != noDoubt {
