@@ -34,9 +34,6 @@ const (
 	maxAssignors = 4
 )
 
-// The types of keys in FindCoordinator.
-const groupCoordinator, transactionCoordinator = 0, 1
-
 // watchList tells without a lock whether the success of a client may end a refusal. Clients can share a slot.
 type watchList struct {
 	seed  maphash.Seed
@@ -150,6 +147,7 @@ func subjectOf(req api.Request) Refusal {
 
 // about returns r with the subject of a result. It has only one, so that one right decides who may see it.
 func (r Refusal) about(req api.Request, result kafkaerr.Result) Refusal {
+	const groupCoordinator, transactionCoordinator = 0, 1
 	r.Group = cmp.Or(r.Group, result.Group)
 	if find, ok := req.Body.(*kmsg.FindCoordinatorRequest); ok && find.CoordinatorType != groupCoordinator {
 		if find.CoordinatorType == transactionCoordinator {

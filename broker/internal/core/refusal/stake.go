@@ -34,17 +34,15 @@ func stakeOf(req api.Request, r Refusal) Stake {
 	return Work
 }
 
-// onlyLooksUp reports whether a request needs no right but DESCRIBE, and may be a monitor's. Consumers send these too,
-// but nothing tells them from a monitor that asks for the groups and topics of others.
+// onlyLooksUp reports whether a request needs no right but DESCRIBE. Applications send these too, but nothing
+// tells them from a monitor that asks for the groups, transactions and topics of others.
 func onlyLooksUp(req api.Request) bool {
 	switch body := req.Body.(type) {
 	case *kmsg.MetadataRequest:
 		// A request that would create its topic is a producer's or a consumer's. Admin clients never ask for that.
 		const firstVersionWithChoice = 4
 		return req.Version >= firstVersionWithChoice && !body.AllowAutoTopicCreation
-	case *kmsg.FindCoordinatorRequest:
-		return body.CoordinatorType == groupCoordinator
-	case *kmsg.OffsetFetchRequest, *kmsg.ListOffsetsRequest:
+	case *kmsg.FindCoordinatorRequest, *kmsg.OffsetFetchRequest, *kmsg.ListOffsetsRequest:
 		return true
 	}
 	return false

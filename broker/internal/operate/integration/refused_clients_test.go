@@ -160,7 +160,7 @@ func TestOnlyRefusalsThatStopWorkConcernAGroup(t *testing.T) {
 		{request: &kmsg.DescribeGroupsRequest{Version: 3, Groups: []string{"billing"}}, want: problem.ProbesRefused},
 		{request: offsets, want: problem.ProbesRefused},
 		{request: metadata(false), want: problem.ProbesRefused},
-		{request: &kmsg.FindCoordinatorRequest{Version: 2, CoordinatorType: 1, CoordinatorKey: "billing"}, want: problem.ClientsRefused},
+		{request: &kmsg.FindCoordinatorRequest{Version: 2, CoordinatorType: 1, CoordinatorKey: "billing"}, want: problem.ProbesRefused},
 		{request: metadata(true), want: problem.ClientsRefused},
 		{request: &kmsg.DeleteGroupsRequest{Version: 1, Groups: []string{"billing"}}, want: problem.ClientsRefused},
 		{request: join, want: problem.ClientsRefused, ofGroup: true},
