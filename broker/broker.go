@@ -6,8 +6,8 @@ import (
 	"net"
 	"time"
 
-	"gregor/broker/config"
 	"gregor/broker/internal/core/testhook"
+	"gregor/internal/config"
 	"gregor/log/vfs"
 	"gregor/wire"
 )

@@ -45,9 +45,9 @@
 //
 // A program that embeds a broker needs only this package. A few others have types that appear in its API:
 //
-//   - [gregor/broker/config] reads server.properties, and has the layers that [Config] and [Broker.Reload] take.
+//   - [gregor/internal/config] reads server.properties, and has the layers that [Config] and [Broker.Reload] take.
 //   - [gregor/log/vfs] is the file system of the logs, and [gregor/log/vfs/faultfs] one that fails on demand.
-//   - [gregor/broker/adopt], [gregor/broker/meta] and [gregor/broker/metamove] describe the data of stopped brokers.
+//   - [gregor/broker/internal/offline/adopt], [gregor/internal/meta] and [gregor/broker/internal/storage/metamove] describe the data of stopped brokers.
 //
 // The other packages below this one are parts of the broker, such as the state machines of groups and transactions.
 // Their APIs are kept compatible, but embedding does not need them. Nor does it need [ClientTLS] and [FindArchives],

@@ -4,8 +4,8 @@ import (
 	"context"
 	"io"
 
-	"gregor/broker/adopt"
 	"gregor/broker/internal/offline"
+	"gregor/broker/internal/offline/adopt"
 	"gregor/broker/internal/offline/recall"
 	"gregor/internal/protocol/kafkaversion"
 	"gregor/log/vfs"
@@ -22,8 +22,11 @@ type Export struct {
 	DryRun bool
 }
 
+// Exported says what an export has handed over, and what Kafka does not get.
+type Exported = adopt.Left
+
 // ExportKRaft makes the directories ready for an Apache Kafka in KRaft mode that is broker and controller in one.
-func ExportKRaft(ctx context.Context, e Export) (left adopt.Left, err error) {
+func ExportKRaft(ctx context.Context, e Export) (left Exported, err error) {
 	if e.Release == "" {
 		e.Release = kafkaversion.Release
 	}
@@ -36,7 +39,7 @@ func ExportKRaft(ctx context.Context, e Export) (left adopt.Left, err error) {
 }
 
 // ExportZooKeeper makes the directories ready for an Apache Kafka with ZooKeeper and writes commands for its zookeeper-shell.
-func ExportZooKeeper(ctx context.Context, e Export, script io.Writer) (left adopt.Left, err error) {
+func ExportZooKeeper(ctx context.Context, e Export, script io.Writer) (left Exported, err error) {
 	err = offline.Leave(ctx, e.FS, e.Dirs, e.Release, func(l *adopt.Leave) error {
 		l.DryRun = e.DryRun
 		left, err = l.ToZooKeeper(ctx, script)

@@ -9,9 +9,9 @@ import (
 	"testing"
 
 	"gregor/broker"
-	"gregor/broker/adopt"
+	"gregor/broker/internal/offline/adopt"
 	"gregor/broker/internal/testkit/brokertest"
-	"gregor/broker/kraft"
+	"gregor/internal/meta/kraft"
 	"gregor/log/logdir"
 	"gregor/log/vfs"
 )

@@ -6,7 +6,7 @@ import (
 
 	"gregor/broker"
 	"gregor/broker/internal/testkit/brokertest"
-	"gregor/broker/meta"
+	"gregor/internal/meta"
 )
 
 // Both brokers find ZooKeeper empty, and the one that is slower to create the cluster must join the other's.

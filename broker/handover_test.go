@@ -7,10 +7,10 @@ import (
 	"testing"
 
 	"gregor/broker"
-	"gregor/broker/config"
 	"gregor/broker/internal/testkit/brokertest"
-	"gregor/broker/kraft"
-	"gregor/broker/meta"
+	"gregor/internal/config"
+	"gregor/internal/meta"
+	"gregor/internal/meta/kraft"
 	"gregor/log/vfs"
 )
 

@@ -4,9 +4,9 @@ import (
 	"context"
 	"io"
 
-	"gregor/broker/adopt"
-	"gregor/broker/config"
+	"gregor/broker/internal/offline/adopt"
 	"gregor/broker/internal/offline/bootstrap"
+	"gregor/internal/config"
 	"gregor/log/vfs"
 )
 
@@ -28,11 +28,17 @@ type Import struct {
 	Progress func(done, total int64)
 }
 
+// ImportPlan is what an import has found in the directories of Kafka.
+type ImportPlan = adopt.Plan
+
+// BlockedError lists what is in the way of an import.
+type BlockedError = adopt.BlockedError
+
 // ErrImported reports an import into directories that already have gregor's metadata.
 var ErrImported = bootstrap.ErrImported
 
 // ImportKafka inspects the directories and, unless it finds a problem, writes their topics to the metadata in the first
-// of them. The plan describes what was found, and is also returned with an error that is a *adopt.BlockedError.
-func ImportKafka(ctx context.Context, i Import) (*adopt.Plan, error) {
+// of them. The plan describes what was found, and is also returned with an error that is a *BlockedError.
+func ImportKafka(ctx context.Context, i Import) (*ImportPlan, error) {
 	return bootstrap.ImportKafka(ctx, bootstrap.Import(i))
 }

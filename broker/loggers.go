@@ -4,7 +4,7 @@ import (
 	"log/slog"
 
 	"gregor/broker/internal/operate/inspect/debugview"
-	"gregor/broker/loglevel"
+	"gregor/broker/internal/server/loglevel"
 )
 
 // The loggers whose levels can be set at run time. Kafka names its loggers after classes; these are named after parts.

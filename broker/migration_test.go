@@ -7,10 +7,10 @@ import (
 	"testing"
 
 	"gregor/broker"
-	"gregor/broker/controller"
+	"gregor/broker/internal/core/controller"
 	"gregor/broker/internal/testkit/brokertest"
-	"gregor/broker/kraft"
-	"gregor/broker/meta"
+	"gregor/internal/meta"
+	"gregor/internal/meta/kraft"
 )
 
 func TestDynamicRetentionIsExportedAndAdopted(t *testing.T) {

@@ -4,10 +4,10 @@ import (
 	"context"
 	"log/slog"
 
-	"gregor/broker/config"
 	"gregor/broker/internal/offline"
-	"gregor/broker/meta"
-	"gregor/broker/metamove"
+	"gregor/broker/internal/storage/metamove"
+	"gregor/internal/config"
+	"gregor/internal/meta"
 )
 
 // MetadataTools reads and moves the metadata of a stopped broker with these settings (gregor data meta).

@@ -8,10 +8,10 @@ import (
 	"testing"
 
 	"gregor/broker"
-	"gregor/broker/config"
+	"gregor/broker/internal/storage/metamove"
 	"gregor/broker/internal/testkit/brokertest"
-	"gregor/broker/meta"
-	"gregor/broker/metamove"
+	"gregor/internal/config"
+	"gregor/internal/meta"
 )
 
 // Half of a move is no metadata to start on, nor to hand to a Kafka.

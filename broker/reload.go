@@ -6,7 +6,7 @@ import (
 	"fmt"
 	"slices"
 
-	"gregor/broker/config"
+	"gregor/internal/config"
 )
 
 // ErrSecretRejected means that Reload has applied the settings, but cannot use a file such as a key store.

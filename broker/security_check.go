@@ -6,7 +6,7 @@ import (
 	"gregor/broker/internal/offline"
 	"gregor/broker/internal/offline/securitycheck"
 	"gregor/broker/internal/operate/startstate"
-	"gregor/broker/meta"
+	"gregor/internal/meta"
 )
 
 // SecurityReport says what protects each listener of a broker, and what is wrong. It holds no secret.

@@ -8,8 +8,8 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"gregor/broker"
-	"gregor/broker/config"
 	"gregor/broker/internal/testkit/brokertest"
+	"gregor/internal/config"
 	"gregor/log/vfs"
 	"gregor/log/vfs/faultfs"
 )

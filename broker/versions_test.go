@@ -8,10 +8,10 @@ import (
 
 	"gregor/broker"
 	"gregor/broker/internal/core/api"
+	"gregor/broker/internal/core/peers"
+	"gregor/broker/internal/server/twophase"
 	"gregor/broker/internal/testkit/brokertest"
 	"gregor/broker/internal/testkit/kafkatest"
-	"gregor/broker/peers"
-	"gregor/broker/twophase"
 )
 
 // TestEveryAdvertisedVersion sends each key at each version that ApiVersions lists, with a body of defaults: there is an answer, and it parses

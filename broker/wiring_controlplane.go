@@ -6,7 +6,6 @@ import (
 	"slices"
 	"strconv"
 
-	"gregor/broker/controller"
 	"gregor/broker/internal/controlplane/activecontroller"
 	"gregor/broker/internal/controlplane/automove"
 	"gregor/broker/internal/controlplane/clustersettings"
@@ -16,6 +15,7 @@ import (
 	"gregor/broker/internal/controlplane/topics"
 	"gregor/broker/internal/coordinator"
 	"gregor/broker/internal/core/cluster"
+	"gregor/broker/internal/core/controller"
 	"gregor/broker/internal/core/metatree"
 	"gregor/broker/internal/core/testhook"
 	"gregor/broker/internal/integrity/repair"

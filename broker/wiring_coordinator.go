@@ -7,7 +7,7 @@ import (
 	"gregor/broker/internal/coordinator/groupcoord"
 	"gregor/broker/internal/coordinator/sharecoord"
 	"gregor/broker/internal/coordinator/txncoord"
-	"gregor/broker/internal/core/setting"
+	"gregor/internal/config/setting"
 )
 
 // coordinatorParts holds the coordinators.

@@ -5,10 +5,10 @@ import (
 	"context"
 	"slices"
 
-	"gregor/broker/internal/core/systemtopic"
 	"gregor/broker/internal/operate/startstate"
 	"gregor/broker/internal/replication/replica"
 	"gregor/internal/admin/declared"
+	"gregor/internal/config/systemtopic"
 )
 
 // declaredParts is empty unless the settings declare a state.

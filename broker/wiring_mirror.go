@@ -4,11 +4,11 @@ import (
 	"context"
 
 	"gregor/broker/internal/core/metatree"
-	"gregor/broker/internal/core/setting"
 	"gregor/broker/internal/mirror/fetcher"
 	"gregor/broker/internal/mirror/link"
 	"gregor/broker/internal/replication/replica"
 	"gregor/broker/internal/tiered/bucket"
+	"gregor/internal/config/setting"
 )
 
 // startMirror builds what copies topics from other clusters. It does nothing until a link exists.

@@ -3,10 +3,10 @@ package broker
 import (
 	"context"
 
-	"gregor/broker/internal/core/setting"
 	"gregor/broker/internal/mirror/control"
 	"gregor/broker/internal/mirror/progress"
 	"gregor/broker/internal/tiered/bucket"
+	"gregor/internal/config/setting"
 )
 
 // startMirrorControl answers the questions about links, and runs the links while this broker is the controller.

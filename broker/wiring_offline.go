@@ -5,9 +5,9 @@ import (
 	"runtime"
 
 	"gregor/broker/internal/controlplane/zookeeper"
-	"gregor/broker/internal/core/setting"
 	"gregor/broker/internal/core/testhook"
 	"gregor/broker/internal/offline/bootstrap"
+	"gregor/internal/config/setting"
 	"gregor/internal/problem"
 )
 

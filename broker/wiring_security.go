@@ -5,14 +5,14 @@ import (
 	"errors"
 	"fmt"
 
-	"gregor/broker/config"
 	"gregor/broker/internal/mirror/link"
 	"gregor/broker/internal/security/acl/authorizer"
 	"gregor/broker/internal/security/authn"
 	"gregor/broker/internal/security/credentialapi"
 	"gregor/broker/internal/security/protection"
 	"gregor/broker/internal/server/dynconfig"
-	"gregor/broker/meta"
+	"gregor/internal/config"
+	"gregor/internal/meta"
 	"gregor/internal/problem"
 )
 

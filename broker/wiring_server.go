@@ -9,12 +9,11 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"gregor/broker/config"
-	"gregor/broker/controller"
 	"gregor/broker/internal/backup"
 	"gregor/broker/internal/controlplane/automove"
 	"gregor/broker/internal/coordinator/groupcoord/groupconfig"
 	"gregor/broker/internal/core/configsync"
+	"gregor/broker/internal/core/controller"
 	"gregor/broker/internal/records/workspace"
 	"gregor/broker/internal/replication/replica"
 	"gregor/broker/internal/server/admission"
@@ -26,6 +25,7 @@ import (
 	"gregor/broker/internal/server/quotaapi"
 	"gregor/broker/internal/server/turnaway"
 	"gregor/internal/admin/origin"
+	"gregor/internal/config"
 	"gregor/internal/problem"
 	"gregor/wire"
 )

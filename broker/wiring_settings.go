@@ -3,8 +3,8 @@ package broker
 import (
 	"context"
 
-	"gregor/broker/config"
 	"gregor/broker/internal/controlplane/clustersettings"
+	"gregor/internal/config"
 )
 
 // newComparer makes retention and compaction keep what any broker of the cluster keeps, or a missing key has kept.

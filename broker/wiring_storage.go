@@ -4,7 +4,6 @@ import (
 	"context"
 	"sync/atomic"
 
-	"gregor/broker/config"
 	"gregor/broker/internal/controlplane/clustersettings"
 	"gregor/broker/internal/core/diskwatch"
 	"gregor/broker/internal/integrity/repair"
@@ -15,9 +14,10 @@ import (
 	"gregor/broker/internal/storage/diskspace"
 	"gregor/broker/internal/storage/keyindex"
 	"gregor/broker/internal/storage/logdirapi"
-	"gregor/broker/meta"
-	"gregor/internal/logapi/diskturn"
+	"gregor/internal/config"
+	"gregor/internal/meta"
 	"gregor/internal/problem"
+	"gregor/log/diskturn"
 )
 
 // storageParts holds what watches the disks, and what is derived from the logs.

@@ -7,7 +7,6 @@ import (
 	"gregor/broker/internal/backup"
 	"gregor/broker/internal/backup/refill"
 	"gregor/broker/internal/backup/restore"
-	"gregor/broker/internal/core/setting"
 	"gregor/broker/internal/storage/metadatadir"
 	"gregor/broker/internal/tiered/bucket"
 	"gregor/broker/internal/tiered/metastore"
@@ -16,7 +15,8 @@ import (
 	"gregor/broker/internal/tiered/reader"
 	"gregor/broker/internal/tiered/remotelog"
 	"gregor/broker/internal/tiered/segments"
-	"gregor/internal/logapi/diskturn"
+	"gregor/internal/config/setting"
+	"gregor/log/diskturn"
 )
 
 // tieredParts holds tiered storage. They are nil while it is off.

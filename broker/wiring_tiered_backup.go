@@ -8,8 +8,8 @@ import (
 	"gregor/broker/internal/backup"
 	"gregor/broker/internal/backup/refill"
 	"gregor/broker/internal/backup/restore"
-	"gregor/broker/internal/core/setting"
 	"gregor/broker/internal/tiered/objectstore"
+	"gregor/internal/config/setting"
 	"gregor/internal/problem/readiness"
 	"gregor/log/logdir"
 )

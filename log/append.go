@@ -7,8 +7,8 @@ import (
 	"sync"
 
 	"gregor/internal/files/osfile"
-	"gregor/internal/logapi/mirrorlog"
 	"gregor/log/batch"
+	"gregor/log/mirrorlog"
 	"gregor/log/producer"
 )
 

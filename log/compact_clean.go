@@ -10,12 +10,12 @@ import (
 	"math"
 	"slices"
 
-	"gregor/internal/logapi/diskroom"
-	"gregor/internal/logapi/diskturn"
-	"gregor/internal/logapi/tierlog"
 	"gregor/log/batch"
 	"gregor/log/compact"
+	"gregor/log/diskroom"
+	"gregor/log/diskturn"
 	"gregor/log/producer"
+	"gregor/log/tierlog"
 )
 
 // A clean is one round of compaction. It reads the dirty segments into an index with the newest offset of each key,

@@ -9,10 +9,10 @@ import (
 	"time"
 
 	"gregor/internal/files/osfile"
-	"gregor/internal/logapi/diskroom"
-	"gregor/internal/logapi/diskturn"
 	"gregor/log/batch"
 	"gregor/log/compact"
+	"gregor/log/diskroom"
+	"gregor/log/diskturn"
 	"gregor/log/vfs"
 )
 

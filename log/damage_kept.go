@@ -11,9 +11,9 @@ import (
 	"path/filepath"
 	"strings"
 
-	"gregor/internal/files/atomicfile"
 	"gregor/internal/files/osfile"
-	"gregor/internal/logapi/kept"
+	"gregor/log/atomicfile"
+	"gregor/log/kept"
 	"gregor/log/vfs"
 )
 

@@ -8,9 +8,9 @@ import (
 	"slices"
 	"strings"
 
-	"gregor/internal/logapi/tierlog"
 	"gregor/log/batch"
 	"gregor/log/producer"
+	"gregor/log/tierlog"
 	"gregor/log/vfs"
 )
 

@@ -9,8 +9,8 @@ import (
 	"slices"
 	"strings"
 
-	"gregor/internal/logapi/kept"
 	"gregor/log/batch"
+	"gregor/log/kept"
 	"gregor/log/vfs"
 )
 

@@ -9,8 +9,8 @@ import (
 	"sort"
 	"syscall"
 
-	"gregor/internal/logapi/diskturn"
 	"gregor/log/batch"
+	"gregor/log/diskturn"
 	"gregor/log/internal/uncached"
 	"gregor/log/vfs"
 )

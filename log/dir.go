@@ -7,7 +7,7 @@ import (
 	"path/filepath"
 	"slices"
 
-	"gregor/internal/files/atomicfile"
+	"gregor/log/atomicfile"
 	"gregor/log/vfs"
 )
 

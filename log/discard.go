@@ -9,7 +9,7 @@ import (
 	"time"
 
 	"gregor/internal/invariants"
-	"gregor/internal/logapi/diskroom"
+	"gregor/log/diskroom"
 )
 
 // AdvanceStart is MoveStart followed by DeleteBelowStart.

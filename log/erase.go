@@ -10,9 +10,9 @@ import (
 	"sync/atomic"
 	"time"
 
-	"gregor/internal/logapi/erasure"
 	"gregor/log/batch"
 	"gregor/log/compact"
+	"gregor/log/erasure"
 	"gregor/log/vfs"
 )
 

@@ -5,7 +5,7 @@ import (
 	"fmt"
 	"math"
 
-	"gregor/internal/logapi/tierlog"
+	"gregor/log/tierlog"
 )
 
 // Forecast reports what Retain would do with the same limits, and deletes nothing. The first call after Open reads the

@@ -10,7 +10,7 @@ import (
 	"time"
 
 	"gregor/internal/invariants"
-	"gregor/internal/logapi/diskroom"
+	"gregor/log/diskroom"
 	"gregor/log/vfs"
 )
 

@@ -8,7 +8,7 @@ import (
 	"time"
 
 	"gregor/internal/invariants"
-	"gregor/internal/logapi/diskturn"
+	"gregor/log/diskturn"
 	"gregor/log/producer"
 	"gregor/log/vfs"
 )

@@ -5,8 +5,8 @@ import (
 	"slices"
 	"testing"
 
-	"gregor/internal/logapi/mirrorlog"
 	"gregor/log/batch"
+	"gregor/log/mirrorlog"
 	"gregor/log/producer"
 	"gregor/log/vfs/crashfs"
 )

@@ -4,7 +4,7 @@ import (
 	"slices"
 	"sort"
 
-	"gregor/internal/logapi/mirrorlog"
+	"gregor/log/mirrorlog"
 	"gregor/log/producer"
 )
 

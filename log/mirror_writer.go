@@ -3,9 +3,9 @@ package log
 import (
 	"fmt"
 
-	"gregor/internal/logapi/mirrorlog"
-	"gregor/internal/logapi/tierlog"
 	"gregor/log/batch"
+	"gregor/log/mirrorlog"
+	"gregor/log/tierlog"
 )
 
 // Mirror returns the operations of a leader that copies its records from another cluster. Their types are internal, so

@@ -9,11 +9,11 @@ import (
 	"testing"
 	"time"
 
-	"gregor/internal/logapi/mirrorlog"
 	"gregor/internal/testkit/seedtest"
 	"gregor/internal/testkit/shorttest"
 	"gregor/log/batch"
 	"gregor/log/compact"
+	"gregor/log/mirrorlog"
 	"gregor/log/producer"
 	"gregor/log/vfs/crashfs"
 	"gregor/log/vfs/faultfs"

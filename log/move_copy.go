@@ -12,9 +12,9 @@ import (
 	"sync/atomic"
 
 	"gregor/internal/limits/pacing"
-	"gregor/internal/logapi/diskroom"
-	"gregor/internal/logapi/diskturn"
 	"gregor/log/commit"
+	"gregor/log/diskroom"
+	"gregor/log/diskturn"
 	"gregor/log/vfs"
 )
 

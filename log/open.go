@@ -4,7 +4,7 @@ import (
 	"fmt"
 
 	"gregor/internal/invariants"
-	"gregor/internal/logapi/diskturn"
+	"gregor/log/diskturn"
 	"gregor/log/internal/commitlog"
 )
 

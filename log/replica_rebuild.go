@@ -7,7 +7,7 @@ import (
 	"path/filepath"
 	"slices"
 
-	"gregor/internal/files/atomicfile"
+	"gregor/log/atomicfile"
 )
 
 // A rebuild is written to a subdirectory of the log, whose name tells Open how far it got. Apache Kafka ignores

@@ -4,7 +4,7 @@ import (
 	"sync/atomic"
 
 	"gregor/internal/invariants"
-	"gregor/internal/logapi/mirrorlog"
+	"gregor/log/mirrorlog"
 )
 
 // role decides who may write to a log. Guarded by Log.mu.

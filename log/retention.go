@@ -9,8 +9,8 @@ import (
 	"math"
 
 	"gregor/internal/invariants"
-	"gregor/internal/logapi/tierlog"
 	"gregor/log/batch"
+	"gregor/log/tierlog"
 	"gregor/log/vfs"
 )
 

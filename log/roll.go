@@ -8,8 +8,8 @@ import (
 	"path/filepath"
 	"slices"
 
-	"gregor/internal/logapi/diskroom"
 	"gregor/log/batch"
+	"gregor/log/diskroom"
 	"gregor/log/vfs"
 )
 

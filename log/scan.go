@@ -7,8 +7,8 @@ import (
 	"hash/crc32"
 	"io"
 
-	"gregor/internal/logapi/diskturn"
 	"gregor/log/batch"
+	"gregor/log/diskturn"
 	"gregor/log/vfs"
 )
 

@@ -4,8 +4,8 @@ import (
 	"io"
 	"slices"
 
-	"gregor/internal/logapi/tierlog"
 	"gregor/log/batch"
+	"gregor/log/tierlog"
 	"gregor/log/vfs"
 )
 

@@ -6,9 +6,9 @@ import (
 	"testing"
 	"time"
 
-	"gregor/internal/logapi/tierlog"
 	"gregor/log/batch"
 	"gregor/log/compact"
+	"gregor/log/tierlog"
 )
 
 func TestSkippedOffsetsExpireWithTheNextRecord(t *testing.T) {

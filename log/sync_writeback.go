@@ -8,8 +8,8 @@ import (
 	"sync"
 	"time"
 
-	"gregor/internal/logapi/diskturn"
 	"gregor/log/commit"
+	"gregor/log/diskturn"
 	"gregor/log/vfs"
 )
 

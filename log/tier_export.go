@@ -7,10 +7,10 @@ import (
 	"math"
 	"slices"
 
-	"gregor/internal/logapi/diskturn"
-	"gregor/internal/logapi/tierlog"
 	"gregor/log/batch"
+	"gregor/log/diskturn"
 	"gregor/log/internal/uncached"
+	"gregor/log/tierlog"
 )
 
 const (

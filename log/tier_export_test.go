@@ -6,8 +6,8 @@ import (
 	"io"
 	"testing"
 
-	"gregor/internal/logapi/tierlog"
 	"gregor/log/batch"
+	"gregor/log/tierlog"
 	"gregor/log/vfs"
 )
 

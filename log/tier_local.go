@@ -6,7 +6,7 @@ import (
 	"fmt"
 	"time"
 
-	"gregor/internal/logapi/tierlog"
+	"gregor/log/tierlog"
 )
 
 // Tier returns the operations that tiered storage needs. Their types are internal, so they are for the broker only.

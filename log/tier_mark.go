@@ -9,10 +9,10 @@ import (
 	"slices"
 	"strconv"
 
-	"gregor/internal/files/atomicfile"
 	"gregor/internal/files/osfile"
-	"gregor/internal/logapi/tierlog"
+	"gregor/log/atomicfile"
 	"gregor/log/internal/plaintext"
+	"gregor/log/tierlog"
 	"gregor/log/vfs"
 )
 

@@ -7,9 +7,9 @@ import (
 	"path/filepath"
 	"slices"
 
-	"gregor/internal/files/atomicfile"
-	"gregor/internal/logapi/tierlog"
+	"gregor/log/atomicfile"
 	"gregor/log/producer"
+	"gregor/log/tierlog"
 	"gregor/log/vfs"
 )
 

@@ -2,8 +2,8 @@ package log
 
 import (
 	"gregor/internal/invariants"
-	"gregor/internal/logapi/diskroom"
-	"gregor/internal/logapi/diskturn"
+	"gregor/log/diskroom"
+	"gregor/log/diskturn"
 	"gregor/log/vfs"
 )
 

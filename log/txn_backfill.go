@@ -7,8 +7,8 @@ import (
 	"path/filepath"
 	"slices"
 
-	"gregor/internal/logapi/mirrorlog"
 	"gregor/log/batch"
+	"gregor/log/mirrorlog"
 	"gregor/log/producer"
 	"gregor/log/vfs"
 )

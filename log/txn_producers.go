@@ -6,8 +6,8 @@ import (
 	"slices"
 
 	"gregor/internal/invariants"
-	"gregor/internal/logapi/mirrorlog"
 	"gregor/log/batch"
+	"gregor/log/mirrorlog"
 	"gregor/log/producer"
 )
 

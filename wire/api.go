@@ -10,7 +10,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"gregor/internal/logapi/deferred"
+	"gregor/wire/deferred"
 )
 
 // Handler answers requests.

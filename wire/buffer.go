@@ -5,7 +5,7 @@ import (
 	"sync"
 
 	"gregor/internal/limits/budget"
-	"gregor/internal/limits/spill"
+	"gregor/internal/spill"
 )
 
 const (

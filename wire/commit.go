@@ -5,7 +5,7 @@ import (
 	"sync"
 	"time"
 
-	"gregor/internal/logapi/deferred"
+	"gregor/wire/deferred"
 )
 
 const (

@@ -16,7 +16,7 @@ import (
 
 	"gregor/internal/invariants"
 	"gregor/internal/limits/budget"
-	"gregor/internal/limits/spill"
+	"gregor/internal/spill"
 )
 
 // ErrShutdown is the context.Cause of a request's context that Shutdown has ended.

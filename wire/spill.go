@@ -1,6 +1,6 @@
 package wire
 
-import "gregor/internal/limits/spill"
+import "gregor/internal/spill"
 
 // These bound the disk space of the frames that arrive side by side. Further ones take turns in the memory budget.
 const (

@@ -13,10 +13,10 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"gregor/internal/limits/spill"
-	"gregor/internal/logapi/diskturn"
+	"gregor/internal/spill"
 	"gregor/internal/testkit/seedtest"
 	"gregor/internal/testkit/waittest"
+	"gregor/log/diskturn"
 )
 
 type spillingHandler struct {

@@ -4,7 +4,7 @@ import (
 	"log/slog"
 	"sync/atomic"
 
-	"gregor/broker/config"
+	"gregor/internal/config"
 	"gregor/internal/files/ownership"
 	"gregor/internal/problem/advice"
 )

@@ -16,10 +16,10 @@ import (
 	"github.com/spf13/cobra"
 
 	"gregor/broker"
-	"gregor/broker/config"
 	"gregor/cmd/gregor/internal/serve"
 	"gregor/cmd/gregor/internal/serve/kafkaenv"
 	"gregor/internal/admin/origin"
+	"gregor/internal/config"
 	"gregor/internal/problem/readiness"
 )
 

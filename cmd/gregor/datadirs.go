@@ -7,9 +7,9 @@ import (
 	"strings"
 
 	"gregor/broker"
-	"gregor/broker/config"
-	"gregor/internal/files/mounts"
+	"gregor/internal/config"
 	"gregor/internal/files/ownership"
+	"gregor/log/mounts"
 )
 
 // dataDirs returns the lasting directories of a broker. It returns none for wrong settings, which are reported later.

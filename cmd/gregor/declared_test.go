@@ -4,7 +4,7 @@ import (
 	"strings"
 	"testing"
 
-	"gregor/broker/config"
+	"gregor/internal/config"
 )
 
 func TestCommandsWarnOfAccessThatIsStillDeclared(t *testing.T) {

@@ -11,8 +11,8 @@ import (
 	"strings"
 
 	"gregor/broker"
-	"gregor/broker/config"
 	"gregor/internal/admin/origin"
+	"gregor/internal/config"
 	"gregor/internal/sockerr"
 )
 

@@ -5,7 +5,7 @@ import (
 	"strings"
 	"testing"
 
-	"gregor/broker/config"
+	"gregor/internal/config"
 )
 
 // productionExtras follows the example of the manual.

@@ -18,7 +18,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kgo"
 
-	"gregor/broker/config"
+	"gregor/internal/config"
 )
 
 func noError(tb testing.TB, err error) {

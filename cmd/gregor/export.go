@@ -10,11 +10,10 @@ import (
 	"github.com/spf13/cobra"
 
 	"gregor/broker"
-	"gregor/broker/adopt"
 	"gregor/cmd/gregor/internal/command/restore"
-	"gregor/internal/files/mounts"
 	"gregor/internal/files/ownership"
 	"gregor/internal/protocol/kafkaversion"
+	"gregor/log/mounts"
 )
 
 // exportOptions are the flags of the export commands.
@@ -26,7 +25,7 @@ type exportOptions struct {
 }
 
 // run prints what Kafka will not get before it changes anything, and then what only the change has shown.
-func (o *exportOptions) run(out io.Writer, export func(broker.Export) (adopt.Left, error)) (left adopt.Left, err error) {
+func (o *exportOptions) run(out io.Writer, export func(broker.Export) (broker.Exported, error)) (left broker.Exported, err error) {
 	o.dirs = trimList(o.dirs)
 	if len(o.dirs) == 0 {
 		return left, errors.New("name the data directory of the stopped broker: --data-dir DIR")
@@ -74,7 +73,7 @@ process.roles=broker,controller, the same node.id and log.dirs, and one voter.`,
 }
 
 func exportKRaft(ctx context.Context, o *exportOptions, out io.Writer) error {
-	left, err := o.run(out, func(e broker.Export) (adopt.Left, error) { return broker.ExportKRaft(ctx, e) })
+	left, err := o.run(out, func(e broker.Export) (broker.Exported, error) { return broker.ExportKRaft(ctx, e) })
 	if err != nil || o.dryRun {
 		return err
 	}
@@ -106,13 +105,13 @@ Ignore "Node already exists": the script's next command updates that node.`,
 }
 
 func exportZooKeeper(ctx context.Context, o *exportOptions, s streams) error {
-	left, err := o.run(s.err, func(e broker.Export) (adopt.Left, error) {
+	left, err := o.run(s.err, func(e broker.Export) (broker.Exported, error) {
 		if e.DryRun || o.file == "-" {
 			return broker.ExportZooKeeper(ctx, e, s.out)
 		}
 		f, err := os.OpenFile(o.file, os.O_WRONLY|os.O_CREATE|os.O_TRUNC, 0o600) // it has the users' SCRAM keys
 		if err != nil {
-			return adopt.Left{}, err
+			return broker.Exported{}, err
 		}
 		left, err := broker.ExportZooKeeper(ctx, e, f)
 		return left, errors.Join(err, f.Close())

@@ -14,13 +14,12 @@ import (
 	"github.com/spf13/cobra"
 
 	"gregor/broker"
-	"gregor/broker/adopt"
-	"gregor/broker/config"
-	"gregor/broker/kraft"
 	"gregor/cmd/gregor/internal/term/terminal"
-	"gregor/internal/files/mounts"
+	"gregor/internal/config"
 	"gregor/internal/files/ownership"
+	"gregor/internal/meta/kraft"
 	"gregor/internal/problem/advice"
+	"gregor/log/mounts"
 )
 
 // importOptions are the flags of import.
@@ -115,7 +114,7 @@ func (o *importOptions) readServerFile(s streams) error {
 }
 
 // nextStep is the command that serves the imported directories.
-func (o *importOptions) nextStep(plan *adopt.Plan) string {
+func (o *importOptions) nextStep(plan *broker.ImportPlan) string {
 	text := "gregor serve"
 	if len(o.from) > 0 {
 		logDirs := slices.DeleteFunc(slices.Clone(o.from), func(dir string) bool { return dir == plan.MetadataLogDir })
@@ -169,7 +168,7 @@ func runImport(ctx context.Context, o *importOptions, s streams) error {
 			return err
 		}
 	}
-	var blocked *adopt.BlockedError
+	var blocked *broker.BlockedError
 	switch {
 	case errors.As(err, &blocked):
 		return fmt.Errorf("not imported, nothing was changed: %s (see \"in the way\" above)", blocked.Blockers[0])

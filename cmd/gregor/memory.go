@@ -14,7 +14,7 @@ import (
 
 	"github.com/KimMachineGun/automemlimit/memlimit"
 
-	"gregor/broker/config"
+	"gregor/internal/config"
 )
 
 const (

@@ -7,7 +7,7 @@ import (
 	"testing"
 	"testing/fstest"
 
-	"gregor/broker/config"
+	"gregor/internal/config"
 )
 
 func TestMemoryLayer(t *testing.T) {

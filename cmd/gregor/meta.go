@@ -9,11 +9,11 @@ import (
 	"github.com/spf13/cobra"
 
 	"gregor/broker"
-	"gregor/broker/config"
-	"gregor/broker/meta"
 	"gregor/cmd/gregor/internal/serve/kafkaenv"
 	"gregor/cmd/gregor/internal/term/usage"
-	"gregor/internal/files/mounts"
+	"gregor/internal/config"
+	"gregor/internal/meta"
+	"gregor/log/mounts"
 )
 
 // metaOptions are the flags of the meta commands.

@@ -4,8 +4,8 @@ import (
 	"fmt"
 	"strings"
 
-	"gregor/broker/config"
-	"gregor/broker/meta"
+	"gregor/internal/config"
+	"gregor/internal/meta"
 )
 
 // hideSecrets returns the data of a node without its passwords and keys. The node of a delegation token holds none:

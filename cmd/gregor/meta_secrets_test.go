@@ -6,7 +6,7 @@ import (
 	"strings"
 	"testing"
 
-	"gregor/broker/meta"
+	"gregor/internal/meta"
 )
 
 func TestMetaShowsNoSecret(t *testing.T) {

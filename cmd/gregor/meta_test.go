@@ -5,8 +5,7 @@ import (
 	"strings"
 	"testing"
 
-	"gregor/broker/meta"
-	"gregor/broker/metamove"
+	"gregor/internal/meta"
 )
 
 // TestUnfinishedMove: after a gregor data meta import that was killed, serve says what to do, and meta get shows why.
@@ -18,7 +17,7 @@ func TestUnfinishedMove(t *testing.T) {
 		t.Fatal(err)
 	}
 	const from = "ZooKeeper at zk1:2181/kafka"
-	if err := tree.Multi(t.Context(), meta.CreateOp("/gregor", nil, meta.Persistent), meta.CreateOp(metamove.UnfinishedPath, []byte(from), meta.Persistent)); err != nil {
+	if err := tree.Multi(t.Context(), meta.CreateOp("/gregor", nil, meta.Persistent), meta.CreateOp("/gregor/unfinished", []byte(from), meta.Persistent)); err != nil {
 		t.Fatal(err)
 	}
 	if err := tree.Close(); err != nil {
@@ -28,7 +27,7 @@ func TestUnfinishedMove(t *testing.T) {
 	if line := lastLines(errs); code != 1 || strings.Count(line, "\n") != 1 || !strings.Contains(line, from) || !strings.Contains(line, "repeat the gregor data meta export or import") {
 		t.Errorf("serve: code %d\n%s", code, errs)
 	}
-	if code, out, errs := call(nil, "meta", "get", metamove.UnfinishedPath, "--data-dir", dir); code != 0 || out != from+"\n" {
+	if code, out, errs := call(nil, "meta", "get", "/gregor/unfinished", "--data-dir", dir); code != 0 || out != from+"\n" {
 		t.Errorf("meta get: code %d, %q, %s", code, out, errs)
 	}
 }

@@ -5,7 +5,7 @@ import (
 	"strings"
 	"testing"
 
-	"gregor/broker/config"
+	"gregor/internal/config"
 )
 
 func TestConfigCheckWarnsOfALostAuthorizer(t *testing.T) {

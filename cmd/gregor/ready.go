@@ -13,10 +13,10 @@ import (
 	"github.com/coreos/go-systemd/v22/daemon"
 
 	"gregor/broker"
-	"gregor/broker/config"
 	"gregor/cmd/gregor/internal/serve"
 	"gregor/cmd/gregor/internal/serve/kafkaenv"
 	"gregor/cmd/gregor/internal/term/terminal"
+	"gregor/internal/config"
 	"gregor/internal/problem/advice"
 )
 

@@ -8,8 +8,8 @@ import (
 	"github.com/spf13/cobra"
 
 	"gregor/broker"
-	"gregor/broker/config"
 	"gregor/cmd/gregor/internal/command/restore"
+	"gregor/internal/config"
 )
 
 // recoverCommand returns "gregor cluster recover". Unlike its siblings, it takes a broker's settings and no connection.

@@ -12,9 +12,9 @@ import (
 	"github.com/spf13/cobra"
 
 	"gregor/broker"
-	"gregor/broker/config"
 	"gregor/cmd/gregor/internal/serve"
 	"gregor/cmd/gregor/internal/term/terminal"
+	"gregor/internal/config"
 )
 
 // reloadOptions are the flags of reload.

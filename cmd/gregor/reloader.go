@@ -12,8 +12,8 @@ import (
 	"sync"
 
 	"gregor/broker"
-	"gregor/broker/config"
 	"gregor/cmd/gregor/internal/serve"
+	"gregor/internal/config"
 	"gregor/internal/problem/advice"
 	"gregor/internal/problem/readiness"
 )

@@ -9,8 +9,8 @@ import (
 	"github.com/spf13/cobra"
 
 	"gregor/broker"
-	"gregor/broker/config"
 	"gregor/cmd/gregor/internal/serve/kafkaenv"
+	"gregor/internal/config"
 )
 
 // brokerSettings lets gregor security and gregor security user read a broker's settings as gregor serve does.

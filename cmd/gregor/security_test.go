@@ -12,9 +12,9 @@ import (
 	"time"
 
 	"gregor/broker"
-	"gregor/broker/config"
 	"gregor/cmd/gregor/internal/clitest"
 	"gregor/cmd/gregor/internal/command/security"
+	"gregor/internal/config"
 )
 
 // shell runs command lines without quotes in an empty directory.

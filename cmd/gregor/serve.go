@@ -13,9 +13,9 @@ import (
 	"github.com/spf13/cobra"
 
 	"gregor/broker"
-	"gregor/broker/config"
 	"gregor/cmd/gregor/internal/serve"
 	"gregor/cmd/gregor/internal/serve/kafkaenv"
+	"gregor/internal/config"
 )
 
 // stopLimit bounds the wait for connections at a clean stop.

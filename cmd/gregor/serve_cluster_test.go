@@ -13,7 +13,7 @@ import (
 	"testing"
 	"time"
 
-	"gregor/broker/config"
+	"gregor/internal/config"
 )
 
 func TestListenChoosesTheEntryOfACluster(t *testing.T) {

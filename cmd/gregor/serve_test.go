@@ -14,7 +14,7 @@ import (
 	"testing"
 	"time"
 
-	"gregor/broker/config"
+	"gregor/internal/config"
 )
 
 func TestReloadReportsChanges(t *testing.T) {

@@ -13,11 +13,11 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"gregor/broker/config"
 	"gregor/cmd/gregor/internal/client/connect"
 	"gregor/cmd/gregor/internal/serve/kafkaenv"
 	"gregor/cmd/gregor/internal/term/terminal"
 	"gregor/internal/admin/origin"
+	"gregor/internal/config"
 	"gregor/internal/limits/units"
 )
 

@@ -13,8 +13,8 @@ import (
 
 	"github.com/coreos/go-systemd/v22/daemon"
 
-	"gregor/broker/config"
 	"gregor/cmd/gregor/internal/serve"
+	"gregor/internal/config"
 	"gregor/internal/files/ownership"
 	"gregor/internal/problem/readiness"
 )

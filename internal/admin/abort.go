@@ -9,8 +9,8 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"gregor/internal/admin/placement"
 	"gregor/internal/protocol"
+	"gregor/internal/protocol/placement"
 )
 
 // Transaction is the latest transaction of a transactional id, as its coordinator has described it.

@@ -8,7 +8,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"gregor/internal/admin/placement"
+	"gregor/internal/protocol/placement"
 )
 
 // The keys of a broker that concern moves between its log directories.

@@ -12,8 +12,8 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"gregor/internal/admin/consequence"
-	"gregor/internal/admin/placement"
 	"gregor/internal/problem/advice"
+	"gregor/internal/protocol/placement"
 )
 
 // ChangesPerRequest keeps each request short: a controller writes to its metadata for each partition or topic in it.

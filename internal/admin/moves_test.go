@@ -4,7 +4,7 @@ import (
 	"strings"
 	"testing"
 
-	"gregor/internal/admin/placement"
+	"gregor/internal/protocol/placement"
 )
 
 func TestCheckRacks(t *testing.T) {

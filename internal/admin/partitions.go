@@ -12,9 +12,9 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"gregor/broker/config"
-	"gregor/broker/controller"
-	"gregor/internal/admin/placement"
+	"gregor/internal/config"
+	"gregor/internal/config/systemtopic"
+	"gregor/internal/protocol/placement"
 )
 
 // Partition is a partition as Metadata describes it.
@@ -104,7 +104,7 @@ func DescribeTopics(ctx context.Context, c Cluster, from Target, names []string)
 				ID: placement.ID{Topic: name, Partition: p.Partition}, TopicID: t.TopicID,
 				Replicas: p.Replicas, ISR: p.ISR, Leader: p.Leader, LeaderEpoch: p.LeaderEpoch,
 				// Apache Kafka and older brokers do not mark all of their own topics.
-				Internal: t.IsInternal || controller.IsInternal(name),
+				Internal: t.IsInternal || systemtopic.IsInternal(name),
 			})
 		}
 		slices.SortFunc(topics[name], func(a, b Partition) int { return cmp.Compare(a.Partition, b.Partition) })

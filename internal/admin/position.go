@@ -12,9 +12,9 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"gregor/internal/admin/placement"
-	"gregor/internal/logapi/tierlog"
 	"gregor/internal/protocol"
+	"gregor/internal/protocol/placement"
+	"gregor/log/tierlog"
 )
 
 // PositionForms lists the ways to write a position, for help texts.

@@ -12,7 +12,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"gregor/internal/admin/placement"
+	"gregor/internal/protocol/placement"
 )
 
 // maxOutsideWarnings limits the offsets outside the log that a plan names in words. Its moves have all of them.

@@ -4,8 +4,8 @@ import (
 	"cmp"
 	"context"
 
-	"gregor/internal/logapi/tierlog"
 	"gregor/log/batch"
+	"gregor/log/tierlog"
 )
 
 const (

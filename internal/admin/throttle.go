@@ -14,7 +14,7 @@ import (
 	"github.com/dustin/go-humanize"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"gregor/internal/admin/placement"
+	"gregor/internal/protocol/placement"
 )
 
 // The keys of a broker that limit the copying of throttled replicas.

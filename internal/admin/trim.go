@@ -15,7 +15,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"gregor/internal/admin/placement"
+	"gregor/internal/protocol/placement"
 	"gregor/internal/protocol/topickey"
 )
 

@@ -3,7 +3,7 @@ package admin
 import (
 	"testing"
 
-	"gregor/internal/logapi/tierlog"
+	"gregor/log/tierlog"
 )
 
 func TestCutStaysBeforeSkippedOffsets(t *testing.T) {

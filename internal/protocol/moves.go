@@ -1,6 +1,6 @@
 package protocol
 
-import "gregor/internal/admin/placement"
+import "gregor/internal/protocol/placement"
 
 // Any broker passes these on to the controller.
 const (

@@ -4,8 +4,8 @@ import (
 	"math"
 	"time"
 
-	"gregor/internal/admin/placement"
 	"gregor/internal/problem/advice"
+	"gregor/internal/protocol/placement"
 )
 
 // ExplainTxn asks any broker about a transactional id or, without one, about all transactions that hold something back.

@@ -4,7 +4,7 @@ import (
 	"encoding/binary"
 	"fmt"
 
-	"gregor/internal/logapi/recordhook"
+	"gregor/log/recordhook"
 )
 
 // DefaultMaxDecompressed bounds what a compressed batch may inflate to, in bytes, when Rules do not say.

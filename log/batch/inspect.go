@@ -1,6 +1,6 @@
 package batch
 
-import "gregor/internal/logapi/recordhook"
+import "gregor/log/recordhook"
 
 // findHeaders gives the inspector the headers that it wants. b begins with their count, and has been checked.
 func (p *pass) findHeaders(b []byte) {

@@ -7,7 +7,7 @@ import (
 	"math"
 	"testing"
 
-	"gregor/internal/logapi/recordhook"
+	"gregor/log/recordhook"
 )
 
 func TestInspectorSeesTheHeadsOfAllRecords(t *testing.T) {

@@ -5,7 +5,7 @@ import (
 	"math"
 	"slices"
 
-	"gregor/internal/logapi/recordhook"
+	"gregor/log/recordhook"
 )
 
 // pass is one walk over the records of a batch.

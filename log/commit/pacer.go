@@ -3,7 +3,7 @@ package commit
 import (
 	"sync"
 
-	"gregor/internal/logapi/diskturn"
+	"gregor/log/diskturn"
 )
 
 // pacedBytes bounds the bulk writes in the disk's queue, behind which a small sync has to wait.

@@ -7,7 +7,7 @@ import (
 	"time"
 
 	"gregor/internal/invariants"
-	"gregor/internal/logapi/diskturn"
+	"gregor/log/diskturn"
 )
 
 const (

@@ -4,7 +4,7 @@ import (
 	"sync/atomic"
 	"time"
 
-	"gregor/internal/logapi/diskturn"
+	"gregor/log/diskturn"
 	"gregor/log/internal/commitlog"
 )
 

@@ -4,9 +4,9 @@ import (
 	"fmt"
 	"math"
 
-	"gregor/internal/logapi/mirrorlog"
-	"gregor/internal/logapi/tierlog"
 	"gregor/log/batch"
+	"gregor/log/mirrorlog"
+	"gregor/log/tierlog"
 )
 
 // Rules say what a round of cleaning may remove.

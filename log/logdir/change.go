@@ -7,8 +7,8 @@ import (
 	"maps"
 	"path/filepath"
 
-	"gregor/internal/files/atomicfile"
 	"gregor/internal/files/spare"
+	"gregor/log/atomicfile"
 	"gregor/log/commit"
 	"gregor/log/internal/commitlog"
 	"gregor/log/vfs"

@@ -13,7 +13,7 @@ import (
 	"strconv"
 	"strings"
 
-	"gregor/internal/files/atomicfile"
+	"gregor/log/atomicfile"
 	"gregor/log/internal/plaintext"
 	"gregor/log/vfs"
 )

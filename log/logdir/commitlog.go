@@ -10,12 +10,12 @@ import (
 	"runtime/debug"
 	"slices"
 
-	"gregor/internal/files/atomicfile"
-	"gregor/internal/logapi/kept"
+	"gregor/log/atomicfile"
 	"gregor/log/commit"
 	"gregor/log/internal/commitlog"
 	"gregor/log/internal/manifest"
 	"gregor/log/internal/syncpoint"
+	"gregor/log/kept"
 	"gregor/log/vfs"
 )
 

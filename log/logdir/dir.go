@@ -14,9 +14,9 @@ import (
 	"sync/atomic"
 	"syscall"
 
-	"gregor/internal/files/atomicfile"
 	"gregor/internal/files/osfile"
 	"gregor/log"
+	"gregor/log/atomicfile"
 	"gregor/log/commit"
 	"gregor/log/internal/commitlog"
 	"gregor/log/internal/manifest"

@@ -3,8 +3,8 @@ package logdir
 import (
 	"iter"
 
-	"gregor/internal/logapi/diskturn"
 	"gregor/log/commit"
+	"gregor/log/diskturn"
 	"gregor/log/vfs"
 )
 

@@ -9,8 +9,8 @@ import (
 	"sync"
 	"testing"
 
-	"gregor/internal/files/atomicfile"
 	"gregor/log"
+	"gregor/log/atomicfile"
 	"gregor/log/commit"
 	"gregor/log/vfs"
 )

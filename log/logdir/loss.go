@@ -5,8 +5,8 @@ import (
 	"path/filepath"
 	"slices"
 
-	"gregor/internal/files/atomicfile"
 	"gregor/log"
+	"gregor/log/atomicfile"
 	"gregor/log/vfs"
 )
 

@@ -5,7 +5,7 @@ import (
 	"fmt"
 	"path/filepath"
 
-	"gregor/internal/files/atomicfile"
+	"gregor/log/atomicfile"
 	"gregor/log/vfs"
 )
 

@@ -9,10 +9,10 @@ import (
 	"sync/atomic"
 	"time"
 
-	"gregor/internal/files/atomicfile"
 	"gregor/internal/limits/backoff"
-	"gregor/internal/logapi/diskroom"
 	"gregor/log"
+	"gregor/log/atomicfile"
+	"gregor/log/diskroom"
 )
 
 // Moves between directories (AlterReplicaLogDirs). The copy grows in a directory with the suffix -future while the log goes on; when it has caught up

@@ -5,7 +5,7 @@ import (
 	"time"
 
 	"gregor/internal/invariants"
-	"gregor/internal/logapi/diskroom"
+	"gregor/log/diskroom"
 )
 
 // removalQueue holds deleted directories until they are due. All have the same delay, so they are due in order.

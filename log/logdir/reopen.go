@@ -12,8 +12,8 @@ import (
 	"time"
 
 	"gregor/internal/files/osfile"
-	"gregor/internal/logapi/kept"
 	"gregor/log"
+	"gregor/log/kept"
 	"gregor/log/vfs"
 )
 

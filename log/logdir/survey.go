@@ -9,7 +9,7 @@ import (
 	"slices"
 	"time"
 
-	"gregor/internal/files/atomicfile"
+	"gregor/log/atomicfile"
 	"gregor/log/vfs"
 )
 

@@ -6,7 +6,7 @@ import (
 	"testing"
 	"time"
 
-	"gregor/internal/files/atomicfile"
+	"gregor/log/atomicfile"
 	"gregor/log/vfs/crashfs"
 )
 

@@ -13,9 +13,9 @@ import (
 
 	"golang.org/x/sys/unix"
 
-	"gregor/internal/logapi/diskturn"
 	"gregor/log"
 	"gregor/log/compact"
+	"gregor/log/diskturn"
 )
 
 const coldBatches, coldBatchBytes = 20, 100_000

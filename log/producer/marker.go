@@ -8,7 +8,7 @@ import (
 	"slices"
 
 	"gregor/internal/invariants"
-	"gregor/internal/logapi/mirrorlog"
+	"gregor/log/mirrorlog"
 )
 
 // Marker is a transaction marker (control batch) of a producer.

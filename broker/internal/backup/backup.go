@@ -9,7 +9,7 @@ import (
 
 	"gregor/broker/internal/core/metatree"
 	"gregor/broker/internal/tiered/objectstore"
-	"gregor/broker/meta"
+	"gregor/internal/meta"
 )
 
 // seriesLength is how many numbers the backups between two restores may use. A restore begins the next series, so a late

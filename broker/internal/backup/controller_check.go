@@ -7,7 +7,7 @@ import (
 
 	"gregor/broker/internal/core/jobs"
 	"gregor/broker/internal/core/relay"
-	"gregor/broker/internal/core/setting"
+	"gregor/internal/config/setting"
 	"gregor/internal/problem"
 )
 

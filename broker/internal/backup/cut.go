@@ -10,12 +10,12 @@ import (
 	"strings"
 	"time"
 
-	"gregor/broker/controller"
+	"gregor/broker/internal/core/controller"
 	"gregor/broker/internal/core/prose"
 	"gregor/broker/internal/core/relay"
-	"gregor/broker/internal/core/setting"
-	"gregor/broker/internal/core/systemtopic"
-	"gregor/broker/meta"
+	"gregor/internal/config/setting"
+	"gregor/internal/config/systemtopic"
+	"gregor/internal/meta"
 	"gregor/internal/protocol/topickey"
 )
 

@@ -8,13 +8,13 @@ import (
 	"sync"
 	"time"
 
-	"gregor/broker/config"
-	"gregor/broker/controller"
 	"gregor/broker/internal/coordinator/txncoord"
+	"gregor/broker/internal/core/controller"
 	"gregor/broker/internal/core/relay"
-	"gregor/broker/internal/core/setting"
-	"gregor/broker/internal/core/systemtopic"
 	"gregor/broker/internal/replication/replica"
+	"gregor/internal/config"
+	"gregor/internal/config/setting"
+	"gregor/internal/config/systemtopic"
 	"gregor/log"
 )
 

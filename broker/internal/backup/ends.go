@@ -10,9 +10,9 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kbin"
 
-	"gregor/broker/controller"
+	"gregor/broker/internal/core/controller"
 	"gregor/broker/internal/core/metatree"
-	"gregor/broker/meta"
+	"gregor/internal/meta"
 )
 
 // endsNode has the Ends of the newest moment. With them, a start recognizes an old copy of a log without the store.

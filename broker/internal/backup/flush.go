@@ -11,10 +11,10 @@ import (
 
 	"gregor/broker/internal/core/metatree"
 	"gregor/broker/internal/core/relay"
-	"gregor/broker/internal/core/setting"
 	"gregor/broker/internal/storage/committed"
 	"gregor/broker/internal/tiered/objectstore"
 	"gregor/broker/internal/tiered/owner"
+	"gregor/internal/config/setting"
 	"gregor/internal/limits/backoff"
 )
 

@@ -3,9 +3,9 @@ package backup
 import (
 	"context"
 
-	"gregor/broker/controller"
-	"gregor/broker/internal/core/systemtopic"
+	"gregor/broker/internal/core/controller"
 	"gregor/broker/internal/replication/replica"
+	"gregor/internal/config/systemtopic"
 )
 
 // storeTransactions returns the parts with the state of the transactional ids, if this is the last moment of a single

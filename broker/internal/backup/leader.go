@@ -8,13 +8,13 @@ import (
 	"maps"
 	"slices"
 
-	"gregor/broker/controller"
 	"gregor/broker/internal/core/api"
+	"gregor/broker/internal/core/controller"
 	"gregor/broker/internal/core/relay"
-	"gregor/broker/internal/core/setting"
-	"gregor/broker/internal/core/systemtopic"
 	"gregor/broker/internal/replication/replica"
 	"gregor/broker/internal/storage/committed"
+	"gregor/internal/config/setting"
+	"gregor/internal/config/systemtopic"
 	"gregor/log"
 	"gregor/log/batch"
 )

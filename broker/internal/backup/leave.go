@@ -7,10 +7,10 @@ import (
 	"fmt"
 	"time"
 
-	"gregor/broker/controller"
-	"gregor/broker/internal/core/setting"
-	"gregor/broker/internal/core/systemtopic"
+	"gregor/broker/internal/core/controller"
 	"gregor/broker/internal/replication/replica"
+	"gregor/internal/config/setting"
+	"gregor/internal/config/systemtopic"
 	"gregor/internal/limits/backoff"
 )
 

@@ -6,7 +6,7 @@ import (
 	"slices"
 	"strings"
 
-	"gregor/broker/meta"
+	"gregor/internal/meta"
 )
 
 // A restore leaves these nodes in the metadata. Later backups have them too.

@@ -8,12 +8,12 @@ import (
 	"slices"
 	"time"
 
-	"gregor/broker/controller"
+	"gregor/broker/internal/core/controller"
 	"gregor/broker/internal/core/relay"
-	"gregor/broker/internal/core/setting"
-	"gregor/broker/internal/core/systemtopic"
 	"gregor/broker/internal/replication/replica"
-	"gregor/broker/meta"
+	"gregor/internal/config/setting"
+	"gregor/internal/config/systemtopic"
+	"gregor/internal/meta"
 )
 
 // stateTopics are those whose records a backup has.

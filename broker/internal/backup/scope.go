@@ -5,8 +5,8 @@ import (
 	"time"
 
 	"gregor/broker/internal/backup/extents"
-	"gregor/broker/internal/core/setting"
 	"gregor/broker/internal/tiered/layout"
+	"gregor/internal/config/setting"
 )
 
 // clockSlack is how far the clock of the store or of another broker may differ.

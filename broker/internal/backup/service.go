@@ -12,15 +12,15 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kerr"
 
-	"gregor/broker/config"
 	"gregor/broker/internal/coordinator/txncoord"
 	"gregor/broker/internal/core/jobs"
 	"gregor/broker/internal/core/relay"
-	"gregor/broker/internal/core/setting"
 	"gregor/broker/internal/replication/replica"
 	"gregor/broker/internal/tiered/objectstore"
-	"gregor/broker/meta"
+	"gregor/internal/config"
+	"gregor/internal/config/setting"
 	"gregor/internal/limits/backoff"
+	"gregor/internal/meta"
 	"gregor/internal/problem"
 )
 

@@ -5,9 +5,9 @@ import (
 	"math"
 	"time"
 
-	"gregor/broker/controller"
+	"gregor/broker/internal/core/controller"
 	"gregor/broker/internal/core/relay"
-	"gregor/broker/internal/core/setting"
+	"gregor/internal/config/setting"
 )
 
 const noticeQuestion relay.Question[notice, struct{}] = "backup.notice"

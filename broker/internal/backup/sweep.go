@@ -13,7 +13,7 @@ import (
 	"gregor/broker/internal/replication/replica"
 	"gregor/broker/internal/tiered/layout"
 	"gregor/broker/internal/tiered/objectstore"
-	"gregor/broker/meta"
+	"gregor/internal/meta"
 )
 
 const activityQuestion relay.Question[struct{}, activity] = "backup.activity"

@@ -5,7 +5,7 @@ import (
 	"strings"
 
 	"gregor/broker/internal/tiered/objectstore"
-	"gregor/broker/meta"
+	"gregor/internal/meta"
 )
 
 // Reached is what readers may have seen of a deleted topic.

@@ -10,11 +10,11 @@ import (
 	"strconv"
 	"strings"
 
-	"gregor/broker/config"
 	"gregor/broker/internal/core/metatree"
 	"gregor/broker/internal/security/protection"
-	"gregor/broker/meta"
-	"gregor/broker/metamove"
+	"gregor/broker/internal/storage/metamove"
+	"gregor/internal/config"
+	"gregor/internal/meta"
 )
 
 // NumberNode is the node of the metadata tree that has the number of the last backup.

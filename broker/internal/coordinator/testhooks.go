@@ -1,6 +1,6 @@
 package coordinator
 
-import "gregor/broker/controller"
+import "gregor/broker/internal/core/controller"
 
 // Only the tests of the area use this file. They run in a package of their own, so it cannot be an export_test.go.
 

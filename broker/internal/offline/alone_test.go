@@ -11,9 +11,9 @@ import (
 	"time"
 
 	"gregor/broker"
-	"gregor/broker/config"
 	"gregor/broker/internal/core/cluster"
 	"gregor/broker/internal/testkit/brokertest"
+	"gregor/internal/config"
 	"gregor/log/logdir"
 	"gregor/log/vfs"
 )

@@ -18,12 +18,12 @@ import (
 	"gregor/broker/internal/backup/extents"
 	"gregor/broker/internal/backup/restore"
 	"gregor/broker/internal/core/health"
-	"gregor/broker/internal/core/systemtopic"
 	"gregor/broker/internal/testkit/brokertest"
 	"gregor/broker/internal/testkit/memstore"
 	"gregor/broker/internal/testkit/tieredtest"
 	"gregor/broker/internal/tiered/objectstore"
 	"gregor/broker/internal/tiered/owner"
+	"gregor/internal/config/systemtopic"
 	"gregor/internal/protocol"
 	"gregor/internal/testkit/waittest"
 )

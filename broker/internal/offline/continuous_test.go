@@ -14,7 +14,6 @@ import (
 
 	"gregor/broker/internal/backup"
 	"gregor/broker/internal/backup/restore"
-	"gregor/broker/internal/core/setting"
 	"gregor/broker/internal/replication/wholelog"
 	"gregor/broker/internal/storage/committed"
 	"gregor/broker/internal/testkit/brokertest"
@@ -23,6 +22,7 @@ import (
 	"gregor/broker/internal/testkit/tieredtest"
 	"gregor/broker/internal/tiered/objectstore"
 	"gregor/broker/internal/tiered/owner"
+	"gregor/internal/config/setting"
 	"gregor/internal/testkit/waittest"
 	"gregor/log/batch"
 )

@@ -7,15 +7,15 @@ import (
 	"path/filepath"
 	"strings"
 
-	"gregor/broker/adopt"
-	"gregor/broker/config"
 	"gregor/broker/internal/mirror/link"
+	"gregor/broker/internal/offline/adopt"
 	"gregor/broker/internal/quorum/export"
 	"gregor/broker/internal/quorum/store"
 	"gregor/broker/internal/server/dynconfig"
 	"gregor/broker/internal/storage/metadatadir"
-	"gregor/broker/meta"
-	"gregor/broker/metamove"
+	"gregor/broker/internal/storage/metamove"
+	"gregor/internal/config"
+	"gregor/internal/meta"
 	"gregor/log/vfs"
 )
 

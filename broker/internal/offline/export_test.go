@@ -5,12 +5,12 @@ import (
 	"strings"
 	"testing"
 
-	"gregor/broker/adopt"
-	"gregor/broker/config"
 	"gregor/broker/internal/offline"
+	"gregor/broker/internal/offline/adopt"
 	"gregor/broker/internal/quorum/store"
 	"gregor/broker/internal/testkit/brokertest"
-	"gregor/broker/meta"
+	"gregor/internal/config"
+	"gregor/internal/meta"
 )
 
 func (d dataDir) export(t testing.TB, z zooKeeper) offline.Moved {

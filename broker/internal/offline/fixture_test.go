@@ -11,7 +11,6 @@ import (
 
 	"go.uber.org/goleak"
 
-	"gregor/broker/config"
 	"gregor/broker/internal/core/metatree"
 	"gregor/broker/internal/offline"
 	"gregor/broker/internal/quorum/rpc"
@@ -19,7 +18,8 @@ import (
 	"gregor/broker/internal/quorum/store"
 	"gregor/broker/internal/storage/metadatadir"
 	"gregor/broker/internal/testkit/brokertest"
-	"gregor/broker/meta"
+	"gregor/internal/config"
+	"gregor/internal/meta"
 	"gregor/log/logdir"
 	"gregor/log/vfs"
 )

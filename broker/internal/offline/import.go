@@ -7,15 +7,15 @@ import (
 	"path/filepath"
 	"strings"
 
-	"gregor/broker/config"
 	"gregor/broker/internal/quorum/formation"
 	"gregor/broker/internal/quorum/store"
 	"gregor/broker/internal/security/acl/aclstore"
 	"gregor/broker/internal/security/protection"
 	"gregor/broker/internal/storage/handover"
 	"gregor/broker/internal/storage/metadatadir"
-	"gregor/broker/meta"
-	"gregor/broker/metamove"
+	"gregor/broker/internal/storage/metamove"
+	"gregor/internal/config"
+	"gregor/internal/meta"
 	"gregor/log/vfs"
 )
 

@@ -8,9 +8,9 @@ import (
 
 	"gregor/broker/internal/offline"
 	"gregor/broker/internal/storage/metadatadir"
+	"gregor/broker/internal/storage/metamove"
 	"gregor/broker/internal/testkit/brokertest"
-	"gregor/broker/meta"
-	"gregor/broker/metamove"
+	"gregor/internal/meta"
 )
 
 func (d dataDir) importForCluster(t testing.TB, z zooKeeper) offline.Moved {

@@ -12,9 +12,9 @@ import (
 	"gregor/broker/internal/backup/restore"
 	"gregor/broker/internal/testkit/brokertest"
 	"gregor/broker/internal/testkit/kafkatest"
-	"gregor/broker/kraft"
-	"gregor/broker/meta"
 	"gregor/internal/admin/inventory"
+	"gregor/internal/meta"
+	"gregor/internal/meta/kraft"
 )
 
 func TestExportNamesWhatKafkaLacksAndImportBringsItBack(t *testing.T) {

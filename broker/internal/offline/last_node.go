@@ -11,8 +11,8 @@ import (
 	"gregor/broker/internal/quorum/store"
 	"gregor/broker/internal/storage/handover"
 	"gregor/broker/internal/storage/metadatadir"
-	"gregor/broker/meta"
-	"gregor/broker/metamove"
+	"gregor/broker/internal/storage/metamove"
+	"gregor/internal/meta"
 	"gregor/log/vfs"
 )
 

@@ -5,9 +5,9 @@ import (
 	"errors"
 	"time"
 
-	"gregor/broker/adopt"
+	"gregor/broker/internal/offline/adopt"
 	"gregor/broker/internal/storage/metadatadir"
-	"gregor/broker/meta"
+	"gregor/internal/meta"
 	"gregor/log/vfs"
 )
 

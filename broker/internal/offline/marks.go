@@ -8,8 +8,8 @@ import (
 
 	"gregor/broker/internal/core/metatree"
 	"gregor/broker/internal/storage/metadatadir"
-	"gregor/broker/meta"
-	"gregor/broker/metamove"
+	"gregor/broker/internal/storage/metamove"
+	"gregor/internal/meta"
 )
 
 // markSeed records the cluster that embedded metadata is for. Without nodes, it is for a single broker.

@@ -7,9 +7,9 @@ import (
 	"slices"
 	"strings"
 
-	"gregor/broker/config"
-	"gregor/broker/meta"
-	"gregor/broker/metamove"
+	"gregor/broker/internal/storage/metamove"
+	"gregor/internal/config"
+	"gregor/internal/meta"
 	"gregor/log/logdir"
 	"gregor/log/vfs"
 )

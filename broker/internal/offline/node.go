@@ -6,12 +6,12 @@ import (
 	"errors"
 	"fmt"
 
-	"gregor/broker/adopt"
-	"gregor/broker/config"
+	"gregor/broker/internal/offline/adopt"
 	"gregor/broker/internal/quorum/export"
 	"gregor/broker/internal/quorum/store"
 	"gregor/broker/internal/storage/metadatadir"
-	"gregor/broker/meta"
+	"gregor/internal/config"
+	"gregor/internal/meta"
 	"gregor/log/vfs"
 )
 

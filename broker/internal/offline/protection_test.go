@@ -3,13 +3,13 @@ package offline_test
 import (
 	"testing"
 
-	"gregor/broker/config"
 	"gregor/broker/internal/backup/restore"
 	"gregor/broker/internal/core/metatree"
 	"gregor/broker/internal/offline"
 	"gregor/broker/internal/security/protection"
 	"gregor/broker/internal/testkit/brokertest"
-	"gregor/broker/meta"
+	"gregor/internal/config"
+	"gregor/internal/meta"
 )
 
 func TestOpenDrillWarnsAndOpenRestoreDoesNotStart(t *testing.T) {

@@ -10,7 +10,6 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"gregor/broker"
-	"gregor/broker/config"
 	"gregor/broker/internal/backup/restore"
 	"gregor/broker/internal/core/health"
 	"gregor/broker/internal/testkit/brokertest"
@@ -18,6 +17,7 @@ import (
 	"gregor/broker/internal/testkit/tieredtest"
 	"gregor/broker/internal/tiered/layout"
 	"gregor/broker/internal/tiered/objectstore"
+	"gregor/internal/config"
 	"gregor/internal/testkit/waittest"
 )
 

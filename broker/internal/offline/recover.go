@@ -6,8 +6,8 @@ import (
 	"io"
 	"strings"
 
-	"gregor/broker/adopt"
 	"gregor/broker/internal/backup/restore"
+	"gregor/broker/internal/offline/adopt"
 	"gregor/broker/internal/offline/unblock"
 	"gregor/broker/internal/quorum/recovery"
 	"gregor/broker/internal/quorum/store"

@@ -9,12 +9,12 @@ import (
 	"strings"
 	"time"
 
-	"gregor/broker/config"
 	"gregor/broker/internal/backup"
-	"gregor/broker/internal/core/setting"
 	"gregor/broker/internal/quorum/recovery"
 	"gregor/broker/internal/tiered/bucket"
-	"gregor/broker/meta"
+	"gregor/internal/config"
+	"gregor/internal/config/setting"
+	"gregor/internal/meta"
 )
 
 // bucketTimeout is how long a bucket may delay a recovery.

@@ -10,9 +10,9 @@ import (
 	"github.com/twmb/franz-go/pkg/sr"
 
 	"gregor/broker"
-	"gregor/broker/config"
 	"gregor/broker/internal/core/metanode"
 	"gregor/broker/internal/testkit/brokertest"
+	"gregor/internal/config"
 	"gregor/internal/protocol"
 	"gregor/internal/testkit/waittest"
 )

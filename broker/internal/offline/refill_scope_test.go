@@ -5,8 +5,8 @@ import (
 	"path/filepath"
 	"testing"
 
-	"gregor/broker/internal/core/setting"
 	"gregor/broker/internal/testkit/brokertest"
+	"gregor/internal/config/setting"
 	"gregor/internal/problem"
 )
 

@@ -13,8 +13,8 @@ import (
 	"gregor/broker/internal/offline/recall"
 	"gregor/broker/internal/storage/metadatadir"
 	"gregor/broker/internal/tiered/owner"
-	"gregor/broker/meta"
-	"gregor/internal/files/atomicfile"
+	"gregor/internal/meta"
+	"gregor/log/atomicfile"
 	"gregor/log/vfs"
 )
 

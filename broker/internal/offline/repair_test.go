@@ -12,7 +12,7 @@ import (
 	"gregor/broker/internal/quorum/store"
 	"gregor/broker/internal/security/sasl/replay"
 	"gregor/broker/internal/testkit/brokertest"
-	"gregor/broker/meta"
+	"gregor/internal/meta"
 	"gregor/internal/protocol"
 	"gregor/log/logdir"
 	"gregor/log/vfs"

@@ -9,11 +9,11 @@ import (
 	"strings"
 	"testing"
 
-	"gregor/broker/adopt"
 	"gregor/broker/internal/offline"
+	"gregor/broker/internal/offline/adopt"
 	"gregor/broker/internal/offline/bootstrap"
 	"gregor/broker/internal/testkit/brokertest"
-	"gregor/broker/meta"
+	"gregor/internal/meta"
 )
 
 // crashed returns a directory in which the last records are only in the commit log.

@@ -16,8 +16,8 @@ import (
 	"gregor/broker/internal/testkit/brokertest"
 	"gregor/broker/internal/testkit/kafkatest"
 	"gregor/broker/internal/testkit/tieredtest"
-	"gregor/broker/meta"
-	"gregor/broker/peers"
+	"gregor/internal/meta"
+	"gregor/internal/protocol"
 	"gregor/internal/protocol/mirrorapi"
 )
 
@@ -126,8 +126,8 @@ func TestDrillLeavesTheLiveClusterAlone(t *testing.T) {
 		drill := s.start(dir, "gregor.archive.dir", archive, "log.initial.task.delay.ms", "0")
 		s.awaitProblem(drill, "--read-only")
 		s.wantText(s.read(drill), "ab")
-		link := &peers.QuestionRequest{Name: mirrorapi.Create, Body: []byte("{}")}
-		s.want("a new link", kafkatest.Do[*peers.QuestionResponse](drill.Dial(), 0, link).ErrorCode, kerr.PolicyViolation.Code)
+		link := &protocol.QuestionRequest{Name: mirrorapi.Create, Body: []byte("{}")}
+		s.want("a new link", kafkatest.Do[*protocol.QuestionResponse](drill.Dial(), 0, link).ErrorCode, kerr.PolicyViolation.Code)
 		tieredtest.Fill(drill, "t", 1)
 		drill.DeleteTopic("t")
 		s.want("cluster of the backup", s.awaitBackup().ClusterID, live.ClusterID())

@@ -11,9 +11,9 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"gregor/broker/internal/core/systemtopic"
 	"gregor/broker/internal/testkit/brokertest"
 	"gregor/broker/internal/testkit/kafkatest"
+	"gregor/internal/config/systemtopic"
 	"gregor/internal/protocol"
 	"gregor/internal/testkit/waittest"
 	"gregor/log/batch"

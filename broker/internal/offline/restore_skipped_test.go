@@ -13,7 +13,6 @@ import (
 	"gregor/broker/internal/backup/restore"
 	"gregor/broker/internal/testkit/brokertest"
 	"gregor/broker/internal/testkit/kafkatest"
-	"gregor/broker/peers"
 	"gregor/internal/protocol"
 	"gregor/internal/testkit/waittest"
 	"gregor/log"
@@ -37,7 +36,7 @@ func (s *site) restoreTopic(b *brokertest.Broker, task protocol.BackupTask) (war
 func askBroker[In, Out any](s *site, c *kafkatest.Client, q protocol.Question[In, Out], in In) (out Out) {
 	s.Helper()
 	body, err := json.Marshal(in)
-	resp := kafkatest.Do[*peers.QuestionResponse](c, 0, &peers.QuestionRequest{Name: string(q), Body: body})
+	resp := kafkatest.Do[*protocol.QuestionResponse](c, 0, &protocol.QuestionRequest{Name: string(q), Body: body})
 	s.must(err, kerr.ErrorForCode(resp.ErrorCode), json.Unmarshal(resp.Body, &out))
 	return out
 }

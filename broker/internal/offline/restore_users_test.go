@@ -5,9 +5,9 @@ import (
 	"testing"
 
 	"gregor/broker"
-	"gregor/broker/config"
 	"gregor/broker/internal/backup/restore"
 	"gregor/broker/internal/testkit/brokertest"
+	"gregor/internal/config"
 )
 
 const initialUsers = "gregor.initial.scram.users"

@@ -8,12 +8,12 @@ import (
 	"log/slog"
 	"os"
 
-	"gregor/broker/config"
 	"gregor/broker/internal/controlplane/zookeeper"
 	"gregor/broker/internal/core/metatree"
 	"gregor/broker/internal/core/network"
 	"gregor/broker/internal/storage/metadatadir"
-	"gregor/broker/meta"
+	"gregor/internal/config"
+	"gregor/internal/meta"
 	"gregor/log/vfs"
 )
 

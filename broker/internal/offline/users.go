@@ -7,13 +7,13 @@ import (
 	"log/slog"
 	"os"
 
-	"gregor/broker/adopt"
-	"gregor/broker/config"
-	"gregor/broker/internal/core/setting"
+	"gregor/broker/internal/offline/adopt"
 	"gregor/broker/internal/quorum/state"
 	"gregor/broker/internal/security/sasl/scram"
 	"gregor/broker/internal/storage/metadatadir"
-	"gregor/broker/meta"
+	"gregor/internal/config"
+	"gregor/internal/config/setting"
+	"gregor/internal/meta"
 	"gregor/log/vfs"
 )
 

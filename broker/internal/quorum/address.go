@@ -12,10 +12,10 @@ import (
 	"strings"
 	"time"
 
-	"gregor/broker/config"
 	"gregor/broker/internal/quorum/formation"
 	"gregor/broker/internal/quorum/store"
 	"gregor/broker/internal/storage/metadatadir"
+	"gregor/internal/config"
 	"gregor/internal/limits/backoff"
 )
 

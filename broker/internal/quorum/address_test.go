@@ -10,8 +10,8 @@ import (
 	"testing/synctest"
 	"time"
 
-	"gregor/broker/config"
 	"gregor/broker/internal/quorum/formation"
+	"gregor/internal/config"
 )
 
 func TestNodeWaitsForItsNameToResolve(t *testing.T) {

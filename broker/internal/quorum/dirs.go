@@ -12,11 +12,11 @@ import (
 	"slices"
 	"strings"
 
-	"gregor/broker/config"
 	"gregor/broker/internal/quorum/store"
 	"gregor/broker/internal/security/protection"
 	"gregor/broker/internal/storage/metadatadir"
-	"gregor/broker/meta"
+	"gregor/internal/config"
+	"gregor/internal/meta"
 	"gregor/log/logdir"
 	"gregor/log/vfs"
 )

@@ -9,12 +9,12 @@ import (
 	"strings"
 	"time"
 
-	"gregor/broker/config"
 	"gregor/broker/internal/quorum/discovery"
 	"gregor/broker/internal/quorum/route"
 	"gregor/broker/internal/quorum/store"
 	"gregor/broker/internal/storage/metadatadir"
 	"gregor/internal/admin/origin"
+	"gregor/internal/config"
 	"gregor/internal/protocol/voters"
 )
 

@@ -8,7 +8,6 @@ import (
 	"sync/atomic"
 	"time"
 
-	"gregor/broker/config"
 	"gregor/broker/internal/core/api"
 	"gregor/broker/internal/core/relay"
 	"gregor/broker/internal/registry/compare"
@@ -17,6 +16,7 @@ import (
 	"gregor/broker/internal/registry/store"
 	"gregor/broker/internal/registry/validation"
 	"gregor/broker/internal/security/audit"
+	"gregor/internal/config"
 	"gregor/internal/limits/lru"
 	"gregor/internal/protocol/registryapi"
 )

@@ -14,12 +14,12 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"gregor/broker/meta"
-	"gregor/broker/peers"
+	"gregor/broker/internal/core/peers"
 	"gregor/compat/internal/long"
 	"gregor/compat/internal/poll"
 	"gregor/compat/jars"
 	"gregor/compat/peer"
+	"gregor/internal/meta"
 )
 
 const (
@@ -39,12 +39,12 @@ func TestControlRequests(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	want, err := os.ReadFile("../../../broker/peers/testdata/requests.txt")
+	want, err := os.ReadFile("../../../broker/internal/core/peers/testdata/requests.txt")
 	if err != nil {
 		t.Fatal(err)
 	}
 	if !bytes.Equal(got, want) {
-		t.Errorf("Apache Kafka writes other requests than those in broker/peers/testdata/requests.txt:\n%s", got)
+		t.Errorf("Apache Kafka writes other requests than those in broker/internal/core/peers/testdata/requests.txt:\n%s", got)
 	}
 }
 

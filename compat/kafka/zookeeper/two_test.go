@@ -18,11 +18,11 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 	"github.com/twmb/franz-go/pkg/kversion"
 
-	"gregor/broker/meta"
 	"gregor/compat/deps"
 	"gregor/compat/harness"
 	"gregor/compat/internal/poll"
 	"gregor/compat/internal/proxy"
+	"gregor/internal/meta"
 )
 
 // twins are a cluster of two gregors, brokers 1 and 2.

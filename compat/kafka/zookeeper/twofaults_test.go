@@ -14,10 +14,10 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"gregor/broker/meta"
 	"gregor/compat/internal/long"
 	"gregor/compat/internal/poll"
 	"gregor/compat/peer"
+	"gregor/internal/meta"
 )
 
 // busy are two gregors under load.

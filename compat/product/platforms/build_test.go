@@ -95,7 +95,7 @@ func TestCheckoutOnWindowsKeepsTheBytes(t *testing.T) {
 	if exec.Command("git", "-C", root, "rev-parse", "HEAD").Run() != nil {
 		t.Skip("needs a git clone")
 	}
-	for _, name := range []string{"cmd/gregor/packaging/entrypoint.sh", "Makefile", "broker/txn/testdata/abort.txt"} {
+	for _, name := range []string{"cmd/gregor/packaging/entrypoint.sh", "Makefile", "broker/internal/coordinator/txncoord/txn/testdata/abort.txt"} {
 		content := func(form string) string {
 			return output(t, exec.Command("git", "-C", root, "-c", "core.autocrlf=true", "cat-file", form, "HEAD:"+name))
 		}

@@ -15,39 +15,39 @@ func mayImport() map[string][]string {
 
 		"internal":          {},
 		"internal/limits":   {},
-		"internal/files":    {"internal/files/atomicfile", "internal/files/osfile", "log/vfs"},
+		"internal/files":    {"log/atomicfile", "internal/files/osfile", "log/vfs"},
 		"internal/logapi":   {"log/batch", "log/vfs"},
 		"internal/problem":  {"internal/problem"},
-		"internal/protocol": {"internal/admin/placement", "internal/problem"},
-		"internal/login":    {"broker/config", "internal/files", "internal/login"},
+		"internal/protocol": {"internal/protocol/placement", "internal/problem"},
+		"internal/login":    {"internal/config", "internal/files", "internal/login"},
 		"internal/schema":   {"internal/files", "internal/limits", "internal/protocol", "internal/schema"},
-		"internal/admin": {"broker/config", "broker/controller", "broker/quota", "log/batch", "internal/admin", "internal/files",
-			"internal/limits", "internal/logapi/tierlog", "internal/problem/advice", "internal/protocol", "internal/schema"},
-		"internal/testkit": {"broker/peers", "internal/admin/inventory", "internal/problem", "internal/protocol", "log/batch"},
+		"internal/admin": {"internal/config", "broker/internal/core/controller", "internal/limits/quota", "log/batch", "internal/admin", "internal/files",
+			"internal/limits", "log/tierlog", "internal/problem/advice", "internal/protocol", "internal/schema"},
+		"internal/testkit": {"broker/internal/core/peers", "internal/admin/inventory", "internal/problem", "internal/protocol", "log/batch"},
 
 		// Its files share a disk with the logs.
-		"internal/limits/spill": {"internal/logapi/diskroom", "internal/logapi/diskturn", "log/vfs"},
+		"internal/spill": {"log/diskroom", "log/diskturn", "log/vfs"},
 
-		"broker": {"broker", "wire", "log", "internal/admin/declared", "internal/logapi/diskturn", "internal/login",
+		"broker": {"broker", "wire", "log", "internal/admin/declared", "log/diskturn", "internal/login",
 			"internal/admin/origin", "internal/problem"},
 		brokerAreas:              {"broker/", "wire", "log", "internal"},
 		brokerAreas + "/testkit": {"broker", "wire", "log", "internal"},
 		// The public packages see neither sockets nor files, except the two that read Kafka's directories.
 		"broker/": {"broker/", "internal/files/osfile", "internal/files/spare", "internal/files/textfile", "internal/limits",
 			"internal/login/lockout", "internal/admin/origin", "internal/protocol/voters"},
-		"broker/kraft": {"broker/", "internal/files", "log/batch", "log/vfs"},
-		"broker/adopt": {"broker/", "log", "internal/admin", "internal/files", "internal/logapi"},
+		"internal/meta/kraft":           {"broker/", "internal/files", "log/batch", "log/vfs"},
+		"broker/internal/offline/adopt": {"broker/", "log", "internal/admin", "internal/files", "internal/logapi"},
 
 		"cmd": {"broker", "internal/problem/advice", "internal/problem/paste", "internal/problem/readiness",
-			"internal/limits/units", "internal/files/mounts", "internal/files/ownership", "internal/admin/origin",
+			"internal/limits/units", "log/mounts", "internal/files/ownership", "internal/admin/origin",
 			"internal/sockerr", commandAreas},
 		commandAreas: {"broker", "log", "internal", commandAreas},
 
 		// These tests see the broker from outside. The exceptions are for what no command does or shows.
 		"compat":                  {"compat"},
-		"compat/kafka/zookeeper":  {"compat", "broker/peers", "broker/meta"}, // acts as the controller of a real Kafka
-		"compat/faults/disk":      {"compat", "log/vfs"},                     // calls syncfs before a power cut
-		"compat/product/promises": {"compat", "broker/meta"},                 // reads stored SCRAM keys
+		"compat/kafka/zookeeper":  {"compat", "broker/internal/core/peers", "internal/meta"}, // acts as the controller of a real Kafka
+		"compat/faults/disk":      {"compat", "log/vfs"},                                     // calls syncfs before a power cut
+		"compat/product/promises": {"compat", "internal/meta"},                               // reads stored SCRAM keys
 
 		"compat/faults/moves": {"compat", "internal/testkit/apptest", "internal/admin/inventory", "internal/protocol"}, // a client, and what it may expect
 
@@ -68,7 +68,7 @@ func socketUsers() []string {
 			"server/listeners", "server/clientmetrics", "coordinator/groupcoord", "coordinator/txncoord",
 			"records/conversion", "quorum", "quorum/admin", "quorum/formation", "quorum/link", "offline/securitycheck",
 			"quorum/discovery", "mirror/fetcher", "mirror/link", "mirror/remote", "operate/inspect/brokerview"),
-		"broker/meta/zk", "broker/peers")
+		"broker/internal/controlplane/zookeeper/zk", "broker/internal/core/peers")
 }
 
 // httpUsers are the folders below broker that may import net/http. The views in operate/inspect are not among them.
@@ -80,7 +80,7 @@ func httpUsers() []string {
 // stateMachines hold rules and do no I/O, so that tests can drive them with a script and a fake clock.
 func stateMachines() []string {
 	return slices.Concat(
-		[]string{"broker/group", "broker/txn", "broker/fetchsession", "internal/admin/placement"},
+		[]string{"broker/internal/coordinator/groupcoord/group", "broker/internal/coordinator/txncoord/txn", "broker/fetchsession", "internal/protocol/placement"},
 		below(brokerAreas, "core/sessioncache", "security/acl", "replication/isr", "replication/election", "quorum/state",
 			"registry/model",
 			"coordinator/sharecoord/sharestate", "records/sharefetch/sharepartition", "records/delivery/timetable"),
@@ -96,7 +96,7 @@ func pagesMayImport() []string {
 		below(brokerAreas, "operate/inspect", "core/relay", "operate/console", "operate/headerlimit",
 			"core/api", "core/kafkaerr", "core/loglimit", "core/network", "core/prose", "storage/committed",
 			"security/audit", "security/sasl/scram", "security/tlsconfig"),
-		"broker/config", "internal", "log/batch")
+		"internal/config", "internal", "log/batch")
 }
 
 func below(parent string, names ...string) []string {

@@ -61,9 +61,9 @@ func areaOf(pkg string) string {
 		}
 	}
 	switch {
-	case within(pkg, "broker/group"):
+	case within(pkg, "broker/internal/coordinator/groupcoord/group"):
 		return brokerAreas + "/coordinator"
-	case within(pkg, "broker/adopt"):
+	case within(pkg, "broker/internal/offline/adopt"):
 		return brokerAreas + "/offline"
 	case within(pkg, "broker/"):
 		return brokerAreas + "/core"

@@ -34,15 +34,15 @@ func bannedImports() map[string]string {
 // exceptions are "rule file[:name]" with the reason.
 func exceptions() map[string]string {
 	return map[string]string{
-		"import broker/config/listener.go:net":        "takes host and port apart; opens nothing",
-		"import broker/config/http.go:net":            "puts host and port together; opens nothing",
-		"import broker/config/cluster.go:net":         "takes host and port apart; opens nothing",
-		"import broker/config/cluster_address.go:net": "puts host and port together; opens nothing",
-		"import broker/config/cluster_advice.go:net":  "puts host and port together; opens nothing",
-		"import broker/internal/core/api/host.go:net": "converts the address of a client; opens nothing",
-		"import broker/meta/brokernode.go:net":        "puts host and port together; opens nothing",
+		"import internal/config/listener.go:net":        "takes host and port apart; opens nothing",
+		"import internal/config/http.go:net":            "puts host and port together; opens nothing",
+		"import internal/config/cluster.go:net":         "takes host and port apart; opens nothing",
+		"import internal/config/cluster_address.go:net": "puts host and port together; opens nothing",
+		"import internal/config/cluster_advice.go:net":  "puts host and port together; opens nothing",
+		"import broker/internal/core/api/host.go:net":   "converts the address of a client; opens nothing",
+		"import internal/meta/brokernode.go:net":        "puts host and port together; opens nothing",
 
-		"import broker/internal/backup/restore/target.go:gregor/broker/adopt": "only locks the directories, as an import does",
+		"import broker/internal/backup/restore/target.go:gregor/broker/internal/offline/adopt": "only locks the directories, as an import does",
 
 		"variable cmd/gregor/version.go:stampedVersion": "only the linker sets it",
 
@@ -53,7 +53,7 @@ func exceptions() map[string]string {
 		"seed compat/faults/replication/campaign_test.go": "the long campaign picks a seed, and prints it",
 
 		// Only text arrives here.
-		"message broker/internal/core/boltfile/resize.go":         "from bbolt",
+		"message internal/meta/boltfile/resize.go":                "from bbolt",
 		"message broker/internal/quorum/transport/peer.go":        "from another node, through the transport of Raft",
 		"message broker/internal/tiered/bucket/credentials.go":    "from minio-go",
 		"message cmd/gregor/internal/client/connect/explain.go":   "from franz-go",
@@ -74,8 +74,8 @@ func exceptions() map[string]string {
 		"sleep broker/internal/testkit/conformance/accessscript_test.go":       "only while recording Apache Kafka",
 		"sleep broker/internal/testkit/conformance/adminscript_test.go":        "only while recording Apache Kafka",
 		"sleep broker/internal/testkit/conformance/groupscript_test.go":        "only while recording Apache Kafka",
-		"sleep internal/logapi/diskturn/backlog_test.go":                       "play runs it on virtual time",
-		"sleep internal/logapi/diskturn/share_test.go":                         "play runs it on virtual time",
+		"sleep log/diskturn/backlog_test.go":                                   "play runs it on virtual time",
+		"sleep log/diskturn/share_test.go":                                     "play runs it on virtual time",
 	}
 }
 

@@ -11,10 +11,10 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"gregor/broker/meta"
 	"gregor/compat/harness"
 	"gregor/compat/internal/poll"
 	"gregor/compat/peer"
+	"gregor/internal/meta"
 )
 
 // fixture is a directory in testdata/format1.

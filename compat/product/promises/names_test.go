@@ -133,7 +133,7 @@ func addCommand(t *testing.T, to names, path ...string) {
 	}
 }
 
-// TestSettings reads the configuration reference, which TestTable in broker/config keeps equal to the code.
+// TestSettings reads the configuration reference, which TestTable in internal/config keeps equal to the code.
 // DescribeConfigs would omit hidden keys and does not say whether a key has an effect.
 func TestSettings(t *testing.T) {
 	page := filepath.Join(sourceDir(), "docs/reference/configuration-reference.md")

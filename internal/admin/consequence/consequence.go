@@ -5,7 +5,7 @@ import (
 	"slices"
 	"strings"
 
-	"gregor/broker/config"
+	"gregor/internal/config"
 )
 
 // Harm is a set of the ways in which a change is dangerous.

@@ -5,7 +5,7 @@ import (
 	"strings"
 	"testing"
 
-	"gregor/broker/config"
+	"gregor/internal/config"
 )
 
 func pairs(text string) map[string]string {

@@ -14,11 +14,11 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"gregor/broker/quota"
 	"gregor/internal/admin"
 	"gregor/internal/admin/acls"
 	"gregor/internal/admin/inventory"
 	"gregor/internal/admin/queues"
+	"gregor/internal/limits/quota"
 	"gregor/internal/protocol"
 	"gregor/internal/protocol/topickey"
 )

@@ -12,12 +12,12 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 	"go.yaml.in/yaml/v3"
 
-	"gregor/broker/controller"
-	"gregor/broker/quota"
 	"gregor/internal/admin"
 	"gregor/internal/admin/acls"
 	"gregor/internal/admin/queues"
 	"gregor/internal/files/textfile"
+	"gregor/internal/limits/quota"
+	"gregor/internal/protocol"
 	"gregor/internal/schema/schemaclient"
 )
 
@@ -62,7 +62,7 @@ func (r *reader) addTopic(e entry) {
 		Replicas:   int16(e.count("replication-factor", math.MaxInt16)),
 		Settings:   map[string]*string{},
 	}}
-	r.check(e.values["name"], controller.CheckName(t.Name))
+	r.check(e.values["name"], protocol.CheckTopicName(t.Name))
 	e.once("topic %q", t.Name)
 	for _, p := range r.pairs(e.values["config"], "config", 0) {
 		if value := r.setting(p); value != resetValue {
@@ -96,7 +96,7 @@ func (r *reader) readQueue(n *yaml.Node) {
 	if e.has("deliveries") {
 		q.Deliveries = new(e.count("deliveries", math.MaxInt16))
 	}
-	r.check(e.values["name"], controller.CheckName(name))
+	r.check(e.values["name"], protocol.CheckTopicName(name))
 	e.once("queue %q of group %q", name, q.Group)
 	if len(q.GroupSettings()) > 0 {
 		e.once("how group %q treats its jobs", q.Group)

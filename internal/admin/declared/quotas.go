@@ -10,8 +10,8 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"gregor/broker/quota"
 	"gregor/internal/admin"
+	"gregor/internal/limits/quota"
 )
 
 func (p *Plan) planQuotas(ctx context.Context) error {

@@ -5,10 +5,10 @@ import (
 	"slices"
 	"strings"
 
-	"gregor/broker/quota"
 	"gregor/internal/admin"
 	"gregor/internal/admin/acls"
 	"gregor/internal/admin/queues"
+	"gregor/internal/limits/quota"
 	"gregor/internal/protocol"
 	"gregor/internal/schema/schemaclient"
 )

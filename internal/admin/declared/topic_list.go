@@ -6,8 +6,8 @@ import (
 	"math"
 	"strings"
 
-	"gregor/broker/controller"
 	"gregor/internal/admin"
+	"gregor/internal/protocol"
 )
 
 // AddTopics adds the topics of a list in the form of KAFKA_CREATE_TOPICS, such as "orders:3:1,prices:1:1:compact", unless
@@ -58,5 +58,5 @@ func parseTopic(item string) (admin.NewTopic, error) {
 			t.Settings[key] = &value
 		}
 	}
-	return t, cmp.Or(controller.CheckName(t.Name), partitionsErr, replicasErr)
+	return t, cmp.Or(protocol.CheckTopicName(t.Name), partitionsErr, replicasErr)
 }

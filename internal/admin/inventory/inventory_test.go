@@ -89,7 +89,7 @@ func parsePackage(t *testing.T, dir string) sourcePackage {
 		ast.Inspect(file, func(n ast.Node) bool {
 			switch n := n.(type) {
 			case *ast.ImportSpec:
-				p.usesTree = p.usesTree || n.Path.Value == `"gregor/broker/meta"`
+				p.usesTree = p.usesTree || n.Path.Value == `"gregor/internal/meta"`
 			case *ast.ValueSpec:
 				if len(n.Values) == 1 {
 					p.constants[n.Names[0].Name] = n

@@ -5,7 +5,7 @@ import (
 	"crypto/x509"
 	"strings"
 
-	"gregor/broker/config"
+	"gregor/internal/config"
 	"gregor/internal/login/keystore"
 )
 

@@ -7,7 +7,7 @@ import (
 	"strings"
 	"unicode"
 
-	"gregor/broker/config"
+	"gregor/internal/config"
 )
 
 // The keys that limit the TLS versions and the cipher suites.

@@ -11,7 +11,7 @@ import (
 	"slices"
 	"strings"
 
-	"gregor/broker/config"
+	"gregor/internal/config"
 	"gregor/internal/login/keystore"
 )
 

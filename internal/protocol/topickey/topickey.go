@@ -1,5 +1,5 @@
 // Package topickey names the topic settings that Apache Kafka does not have, for the broker and the commands.
-// Package broker/internal/core/setting declares them.
+// Package internal/config/setting declares them.
 package topickey
 
 import "strings"

@@ -17,7 +17,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kversion"
 	"github.com/twmb/franz-go/pkg/sasl/scram"
 
-	"gregor/broker/peers"
+	"gregor/internal/protocol"
 )
 
 // Operator returns a client with all rights, which the caller must close.
@@ -33,7 +33,7 @@ func (a *App) operatorOptions(c Cluster) []kgo.Opt {
 
 // asGregor lets a client ask questions. A broker that is cut off does not turn such a client away, and may describe
 // itself as the only broker, which the client then never leaves. So clients that read or write go without it.
-func asGregor() kgo.Opt { return kgo.SoftwareNameAndVersion(peers.SoftwareName, "test") }
+func asGregor() kgo.Opt { return kgo.SoftwareNameAndVersion(protocol.SoftwareName, "test") }
 
 func (p *process) newClient(name string, more ...kgo.Opt) *kgo.Client {
 	return connect(p.clientOptions(name, more...))
@@ -49,7 +49,7 @@ func connect(options []kgo.Opt) *kgo.Client {
 
 func (a *App) commonOptions() []kgo.Opt {
 	return []kgo.Opt{
-		kgo.MaxVersions(versionsUpTo(peers.QuestionKey, 0)),
+		kgo.MaxVersions(versionsUpTo(protocol.QuestionKey, 0)),
 		kgo.MetadataMinAge(a.options.Pace),
 		kgo.DisableClientMetrics(),
 	}
@@ -71,7 +71,7 @@ func (p *process) clientOptions(name string, more ...kgo.Opt) []kgo.Opt {
 // versionsUpTo returns the newest versions of all requests that the application sends, except for one key.
 func versionsUpTo(key kmsg.Key, version int16) *kversion.Versions {
 	versions := kversion.Stable()
-	versions.SetMaxKeyVersion(peers.QuestionKey, 0)
+	versions.SetMaxKeyVersion(protocol.QuestionKey, 0)
 	versions.SetMaxKeyVersion(kmsg.StreamsGroupHeartbeat.Int16(), 0)
 	versions.SetMaxKeyVersion(key.Int16(), version)
 	return versions
@@ -108,11 +108,11 @@ func Ask[Out any](ctx context.Context, client *kgo.Client, question string, para
 	if err != nil {
 		return answer, err
 	}
-	response, err := client.Request(ctx, &peers.QuestionRequest{Name: question, Body: body})
+	response, err := client.Request(ctx, &protocol.QuestionRequest{Name: question, Body: body})
 	if err != nil {
 		return answer, err
 	}
-	resp := response.(*peers.QuestionResponse)
+	resp := response.(*protocol.QuestionResponse)
 	if err := kerr.ErrorForCode(resp.ErrorCode); err != nil {
 		return answer, fmt.Errorf("%s: %w", resp.ErrorMessage, err)
 	}

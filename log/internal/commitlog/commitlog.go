@@ -11,7 +11,7 @@ import (
 	"time"
 
 	"gregor/internal/invariants"
-	"gregor/internal/logapi/diskturn"
+	"gregor/log/diskturn"
 	"gregor/log/internal/syncpoint"
 	"gregor/log/vfs"
 )

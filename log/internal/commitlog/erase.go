@@ -4,7 +4,7 @@ import (
 	"bytes"
 	"slices"
 
-	"gregor/internal/logapi/diskturn"
+	"gregor/log/diskturn"
 )
 
 // A frame stays readable after it is freed, until a later one happens to take its place. So the first checkpoint after

@@ -9,7 +9,7 @@ import (
 	"time"
 
 	"gregor/internal/files/osfile"
-	"gregor/internal/logapi/diskroom"
+	"gregor/log/diskroom"
 	"gregor/log/internal/syncpoint"
 	"gregor/log/vfs"
 )

@@ -8,8 +8,8 @@ import (
 	"path/filepath"
 	"strconv"
 
-	"gregor/internal/files/atomicfile"
 	"gregor/internal/invariants"
+	"gregor/log/atomicfile"
 	"gregor/log/vfs"
 )
 

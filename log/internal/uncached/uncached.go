@@ -6,7 +6,7 @@ import (
 	"syscall"
 	"unsafe"
 
-	"gregor/internal/logapi/diskturn"
+	"gregor/log/diskturn"
 	"gregor/log/vfs"
 )
 

@@ -5,7 +5,7 @@ import (
 	"time"
 
 	"gregor/broker/internal/core/api"
-	"gregor/broker/internal/core/setting"
+	"gregor/internal/config/setting"
 	"gregor/internal/limits/backoff"
 	"gregor/internal/protocol"
 )

@@ -8,17 +8,17 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"gregor/broker/controller"
-	"gregor/broker/group"
 	"gregor/broker/internal/backup"
 	"gregor/broker/internal/backup/restore"
+	"gregor/broker/internal/coordinator/groupcoord/group"
 	"gregor/broker/internal/coordinator/sharecoord/sharestate"
-	"gregor/broker/internal/core/systemtopic"
+	"gregor/broker/internal/core/controller"
 	"gregor/broker/internal/mirror/progress"
 	"gregor/broker/internal/records/delivery"
 	"gregor/broker/internal/records/delivery/deliverystate"
 	"gregor/broker/internal/records/delivery/timetable"
-	"gregor/broker/meta"
+	"gregor/internal/config/systemtopic"
+	"gregor/internal/meta"
 )
 
 // positions is how far the readers of a topic were at a moment. A group that had read everything is placed after the

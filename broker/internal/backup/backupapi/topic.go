@@ -7,11 +7,11 @@ import (
 	"maps"
 	"slices"
 
-	"gregor/broker/config"
 	"gregor/broker/internal/backup"
 	"gregor/broker/internal/backup/extents"
 	"gregor/broker/internal/replication/lostend"
-	"gregor/broker/meta"
+	"gregor/internal/config"
+	"gregor/internal/meta"
 	"gregor/internal/protocol"
 )
 

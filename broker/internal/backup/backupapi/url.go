@@ -4,7 +4,7 @@ import (
 	"net/url"
 	"strings"
 
-	"gregor/broker/internal/core/setting"
+	"gregor/internal/config/setting"
 )
 
 // storeURL returns the URL to give to a restore. A cluster that was restored without sse would store unencrypted

@@ -3,8 +3,8 @@ package backupapi
 import (
 	"testing"
 
-	"gregor/broker/config"
-	"gregor/broker/internal/core/setting"
+	"gregor/internal/config"
+	"gregor/internal/config/setting"
 )
 
 func TestStatusShowsAURLThatKeepsTheEncryption(t *testing.T) {

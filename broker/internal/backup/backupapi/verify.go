@@ -7,11 +7,11 @@ import (
 	"maps"
 	"slices"
 
-	"gregor/broker/controller"
 	"gregor/broker/internal/backup"
 	"gregor/broker/internal/backup/extents"
 	"gregor/broker/internal/backup/seed"
 	"gregor/broker/internal/core/api"
+	"gregor/broker/internal/core/controller"
 	"gregor/broker/internal/tiered/layout"
 	"gregor/broker/internal/tiered/objectstore"
 	"gregor/internal/protocol"

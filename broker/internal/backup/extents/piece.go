@@ -6,9 +6,9 @@ import (
 	"io"
 	"math"
 
-	"gregor/internal/logapi/diskturn"
 	"gregor/log"
 	"gregor/log/batch"
+	"gregor/log/diskturn"
 )
 
 // maxExtentBytes bounds what a failed upload wastes, and what is kept below a log start. A single batch may exceed it.

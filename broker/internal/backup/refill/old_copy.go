@@ -9,12 +9,12 @@ import (
 
 	"golang.org/x/sync/errgroup"
 
-	"gregor/broker/controller"
 	"gregor/broker/internal/backup"
+	"gregor/broker/internal/core/controller"
 	"gregor/broker/internal/replication/lostend"
 	"gregor/broker/internal/replication/replica"
 	"gregor/broker/internal/tiered/objectstore"
-	"gregor/broker/meta"
+	"gregor/internal/meta"
 	"gregor/log"
 	"gregor/log/logdir"
 )

@@ -4,9 +4,9 @@ import (
 	"context"
 	"slices"
 
-	"gregor/broker/controller"
 	"gregor/broker/internal/backup"
 	"gregor/broker/internal/backup/extents"
+	"gregor/broker/internal/core/controller"
 	"gregor/broker/internal/replication/replica"
 	"gregor/log"
 	"gregor/log/batch"

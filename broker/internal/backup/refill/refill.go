@@ -11,18 +11,18 @@ import (
 	"sync/atomic"
 	"time"
 
-	"gregor/broker/config"
 	"gregor/broker/internal/backup"
 	"gregor/broker/internal/backup/extents"
 	"gregor/broker/internal/backup/seed"
 	"gregor/broker/internal/replication/lostend"
 	"gregor/broker/internal/tiered/layout"
 	"gregor/broker/internal/tiered/objectstore"
-	"gregor/broker/meta"
-	"gregor/internal/logapi/diskroom"
-	"gregor/internal/logapi/tierlog"
+	"gregor/internal/config"
+	"gregor/internal/meta"
 	"gregor/log"
+	"gregor/log/diskroom"
 	"gregor/log/logdir"
+	"gregor/log/tierlog"
 )
 
 const (

@@ -8,11 +8,11 @@ import (
 	"slices"
 
 	"gregor/broker/internal/backup"
-	"gregor/broker/internal/core/setting"
-	"gregor/broker/internal/core/systemtopic"
+	"gregor/broker/internal/coordinator/txncoord/txn"
 	"gregor/broker/internal/tiered/owner"
-	"gregor/broker/meta"
-	"gregor/broker/txn"
+	"gregor/internal/config/setting"
+	"gregor/internal/config/systemtopic"
+	"gregor/internal/meta"
 	"gregor/log"
 	"gregor/log/batch"
 )

@@ -9,10 +9,10 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"gregor/broker/group"
 	"gregor/broker/internal/backup"
-	"gregor/broker/internal/core/systemtopic"
+	"gregor/broker/internal/coordinator/groupcoord/group"
 	"gregor/broker/internal/replication/lostend"
+	"gregor/internal/config/systemtopic"
 	"gregor/internal/problem/advice"
 	"gregor/log"
 )

@@ -7,7 +7,7 @@ import (
 	"time"
 
 	"gregor/broker/internal/backup/extents"
-	"gregor/broker/meta"
+	"gregor/internal/meta"
 	"gregor/log/batch"
 )
 

@@ -8,17 +8,17 @@ import (
 	"math"
 	"slices"
 
-	"gregor/broker/controller"
 	"gregor/broker/internal/backup"
 	"gregor/broker/internal/backup/extents"
 	"gregor/broker/internal/backup/seed"
-	"gregor/broker/internal/core/setting"
+	"gregor/broker/internal/core/controller"
 	"gregor/broker/internal/replication/replica"
 	"gregor/broker/internal/tiered/segments"
-	"gregor/internal/logapi/mirrorlog"
+	"gregor/internal/config/setting"
 	"gregor/log"
 	"gregor/log/batch"
 	"gregor/log/logdir"
+	"gregor/log/mirrorlog"
 	"gregor/log/vfs"
 )
 

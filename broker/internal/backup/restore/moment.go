@@ -10,7 +10,7 @@ import (
 	"gregor/broker/internal/backup"
 	"gregor/broker/internal/backup/extents"
 	"gregor/broker/internal/tiered/objectstore"
-	"gregor/broker/meta"
+	"gregor/internal/meta"
 )
 
 // readMoment gives each partition its log in a continuous backup.

@@ -8,13 +8,13 @@ import (
 	"slices"
 	"strings"
 
-	"gregor/broker/config"
 	"gregor/broker/internal/backup"
 	"gregor/broker/internal/core/metanode"
 	"gregor/broker/internal/core/network"
 	"gregor/broker/internal/quorum/formation"
 	"gregor/broker/internal/storage/metadatadir"
-	"gregor/broker/meta"
+	"gregor/internal/config"
+	"gregor/internal/meta"
 )
 
 // nodes are the brokers of the new cluster.

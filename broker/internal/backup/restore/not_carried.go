@@ -5,9 +5,9 @@ import (
 	"slices"
 	"strings"
 
-	"gregor/broker/config"
 	"gregor/broker/internal/backup"
 	"gregor/internal/admin/inventory"
+	"gregor/internal/config"
 )
 
 // notCarried returns a line for each kind of state that does not come back whole.

@@ -7,8 +7,8 @@ import (
 	"time"
 
 	"gregor/broker/internal/backup"
-	"gregor/broker/internal/core/setting"
 	"gregor/broker/internal/tiered/owner"
+	"gregor/internal/config/setting"
 )
 
 // checkOwner refuses the bucket of a cluster that may still run, also if its backups fail or are turned off. ownID is

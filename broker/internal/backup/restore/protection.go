@@ -4,10 +4,10 @@ import (
 	"fmt"
 	"slices"
 
-	"gregor/broker/config"
 	"gregor/broker/internal/backup"
 	"gregor/broker/internal/security/protection"
-	"gregor/broker/meta"
+	"gregor/internal/config"
+	"gregor/internal/meta"
 )
 
 // protectionOf returns what a backup remembers. Those of release 0.6 have only the summary.

@@ -9,8 +9,8 @@ import (
 	"gregor/broker/internal/backup"
 	"gregor/broker/internal/backup/extents"
 	"gregor/broker/internal/backup/seed"
-	"gregor/broker/internal/core/systemtopic"
 	"gregor/broker/internal/tiered/objectstore"
+	"gregor/internal/config/systemtopic"
 	"gregor/log/batch"
 )
 

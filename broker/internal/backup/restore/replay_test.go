@@ -7,7 +7,7 @@ import (
 	"testing"
 
 	"gregor/broker/internal/backup"
-	"gregor/broker/internal/core/systemtopic"
+	"gregor/internal/config/systemtopic"
 	"gregor/internal/testkit/seedtest"
 	"gregor/log/batch"
 )

@@ -10,9 +10,9 @@ import (
 
 	"gregor/broker/internal/backup"
 	"gregor/broker/internal/core/prose"
-	"gregor/broker/internal/core/setting"
-	"gregor/broker/internal/core/systemtopic"
 	"gregor/broker/internal/tiered/layout"
+	"gregor/internal/config/setting"
+	"gregor/internal/config/systemtopic"
 )
 
 // maxListed is how many names a note has.

@@ -9,14 +9,14 @@ import (
 	"sync"
 	"time"
 
-	"gregor/broker/config"
-	"gregor/broker/controller"
 	"gregor/broker/internal/backup"
-	"gregor/broker/internal/core/setting"
+	"gregor/broker/internal/core/controller"
 	"gregor/broker/internal/tiered/bucket"
 	"gregor/broker/internal/tiered/layout"
 	"gregor/broker/internal/tiered/objectstore"
 	"gregor/broker/internal/tiered/owner"
+	"gregor/internal/config"
+	"gregor/internal/config/setting"
 )
 
 // Options are the choices of a restore. The zero value is the most careful.

@@ -6,9 +6,9 @@ import (
 	"strconv"
 
 	"gregor/broker/internal/backup"
-	"gregor/broker/internal/core/setting"
-	"gregor/broker/internal/core/systemtopic"
-	"gregor/broker/meta"
+	"gregor/internal/config/setting"
+	"gregor/internal/config/systemtopic"
+	"gregor/internal/meta"
 )
 
 // expires reports whether a topic gets records that retention may delete.

@@ -7,9 +7,9 @@ import (
 	"time"
 
 	"gregor/broker/internal/backup"
-	"gregor/broker/internal/core/setting"
 	"gregor/broker/internal/tiered/objectstore"
 	"gregor/broker/internal/tiered/owner"
+	"gregor/internal/config/setting"
 	"gregor/internal/limits/backoff"
 )
 

@@ -12,9 +12,9 @@ import (
 	"gregor/broker/internal/security/protection"
 	"gregor/broker/internal/security/sasl"
 	"gregor/broker/internal/security/sasl/scram"
-	"gregor/broker/meta"
-	"gregor/broker/metamove"
-	"gregor/broker/quota"
+	"gregor/broker/internal/storage/metamove"
+	"gregor/internal/limits/quota"
+	"gregor/internal/meta"
 )
 
 // credentials are the encoded SCRAM credentials of a user, by the name of the mechanism. Other keys are ignored.

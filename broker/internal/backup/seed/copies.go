@@ -5,7 +5,7 @@ import (
 	"errors"
 	"slices"
 
-	"gregor/broker/controller"
+	"gregor/broker/internal/core/controller"
 	"gregor/broker/internal/tiered/layout"
 	"gregor/broker/internal/tiered/objectstore"
 )

@@ -5,11 +5,11 @@ import (
 	"slices"
 	"strings"
 
-	"gregor/broker/config"
 	"gregor/broker/internal/backup"
 	"gregor/broker/internal/backup/extents"
-	"gregor/broker/internal/core/systemtopic"
-	"gregor/broker/meta"
+	"gregor/internal/config"
+	"gregor/internal/config/systemtopic"
+	"gregor/internal/meta"
 	"gregor/log/batch"
 )
 

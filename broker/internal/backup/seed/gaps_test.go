@@ -4,11 +4,11 @@ import (
 	"slices"
 	"testing"
 
-	"gregor/broker/config"
 	"gregor/broker/internal/backup"
 	"gregor/broker/internal/backup/extents"
-	"gregor/broker/internal/core/systemtopic"
-	"gregor/broker/meta"
+	"gregor/internal/config"
+	"gregor/internal/config/systemtopic"
+	"gregor/internal/meta"
 )
 
 // A gap in a compacted topic may have had a tombstone. Unless a topic is known not to be compacted, only its first run

@@ -5,10 +5,10 @@ import (
 	"slices"
 
 	"gregor/broker/internal/backup/extents"
-	"gregor/internal/logapi/tierlog"
 	"gregor/log"
 	"gregor/log/batch"
 	"gregor/log/producer"
+	"gregor/log/tierlog"
 )
 
 // Writer carries out a plan on a log that nothing else uses meanwhile.

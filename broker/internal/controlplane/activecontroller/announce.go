@@ -8,11 +8,11 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"gregor/broker/controller"
 	"gregor/broker/internal/controlplane/topics"
+	"gregor/broker/internal/core/controller"
+	"gregor/broker/internal/core/peers"
 	"gregor/broker/internal/replication/liveness"
-	"gregor/broker/meta"
-	"gregor/broker/peers"
+	"gregor/internal/meta"
 )
 
 // Ready implements topics.Announcer.

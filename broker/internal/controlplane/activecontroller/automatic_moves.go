@@ -7,13 +7,13 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kerr"
 
-	"gregor/broker/controller"
 	"gregor/broker/internal/controlplane/automove"
+	"gregor/broker/internal/core/controller"
 	"gregor/broker/internal/core/diskwatch"
 	"gregor/broker/internal/core/kafkaerr"
 	"gregor/broker/internal/replication/election"
-	"gregor/broker/meta"
-	"gregor/internal/admin/placement"
+	"gregor/internal/meta"
+	"gregor/internal/protocol/placement"
 	"gregor/log/logdir"
 )
 

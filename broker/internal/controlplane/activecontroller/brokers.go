@@ -7,12 +7,12 @@ import (
 	"slices"
 	"time"
 
-	"gregor/broker/controller"
 	"gregor/broker/internal/core/cluster"
+	"gregor/broker/internal/core/controller"
+	"gregor/broker/internal/core/peers"
 	"gregor/broker/internal/replication/election"
 	"gregor/broker/internal/replication/replica"
-	"gregor/broker/meta"
-	"gregor/broker/peers"
+	"gregor/internal/meta"
 )
 
 // errNotRegistered means that this broker's session has ended, and its controller role with it.

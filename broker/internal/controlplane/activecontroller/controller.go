@@ -9,20 +9,20 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"gregor/broker/config"
-	"gregor/broker/controller"
 	"gregor/broker/internal/controlplane/controlapi"
 	"gregor/broker/internal/controlplane/topics"
 	"gregor/broker/internal/core/api"
 	"gregor/broker/internal/core/cluster"
+	"gregor/broker/internal/core/controller"
 	"gregor/broker/internal/core/jobs"
 	"gregor/broker/internal/core/loglimit"
 	"gregor/broker/internal/core/metanode"
 	"gregor/broker/internal/core/metatree"
+	"gregor/broker/internal/core/peers"
 	"gregor/broker/internal/replication/liveness"
 	"gregor/broker/internal/replication/replica"
-	"gregor/broker/meta"
-	"gregor/broker/peers"
+	"gregor/internal/config"
+	"gregor/internal/meta"
 )
 
 // Config is what a Controller uses.

@@ -6,15 +6,15 @@ import (
 	"iter"
 	"slices"
 
-	"gregor/broker/config"
-	"gregor/broker/controller"
-	"gregor/broker/internal/core/setting"
-	"gregor/broker/internal/core/systemtopic"
+	"gregor/broker/internal/core/controller"
 	"gregor/broker/internal/replication/election"
 	"gregor/broker/internal/replication/liveness"
 	"gregor/broker/internal/replication/replica"
-	"gregor/broker/meta"
+	"gregor/internal/config"
+	"gregor/internal/config/setting"
+	"gregor/internal/config/systemtopic"
 	"gregor/internal/invariants"
+	"gregor/internal/meta"
 	"gregor/log/logdir"
 )
 

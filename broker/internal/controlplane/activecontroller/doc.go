@@ -1,7 +1,7 @@
 // Package activecontroller does the controller's work while this broker has won the election of a cluster. It
 // moves leaders when brokers or disks fail, stop or return, carries out elections and reassignments, tells the other
 // brokers, and serves their AlterPartition, AllocateProducerIds and ControlledShutdown requests. Package election has
-// the rules, and package broker/controller reads and writes the tree.
+// the rules, and package broker/internal/core/controller reads and writes the tree.
 //
 // Nearly every event ends in reconcile: lock some topics, read them, decide, write the decisions in one batch, update
 // the catalog and announce the differences. What reading would not show, such as a broker that has restarted or a

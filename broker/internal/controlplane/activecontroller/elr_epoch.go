@@ -5,9 +5,9 @@ import (
 	"errors"
 	"path"
 
-	"gregor/broker/controller"
+	"gregor/broker/internal/core/controller"
 	"gregor/broker/internal/replication/election"
-	"gregor/broker/meta"
+	"gregor/internal/meta"
 )
 
 // A stored ELR is true only if every controller since has looked after it. Apache Kafka and earlier releases can leave

@@ -6,7 +6,7 @@ import (
 	"maps"
 	"slices"
 
-	"gregor/broker/meta"
+	"gregor/internal/meta"
 	"gregor/log/logdir"
 )
 

@@ -5,9 +5,9 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kerr"
 
-	"gregor/broker/controller"
+	"gregor/broker/internal/core/controller"
+	"gregor/broker/internal/core/peers"
 	"gregor/broker/internal/replication/replica"
-	"gregor/broker/peers"
 	"gregor/log/logdir"
 )
 

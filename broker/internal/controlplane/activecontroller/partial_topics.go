@@ -7,11 +7,11 @@ import (
 	"slices"
 	"sync/atomic"
 
-	"gregor/broker/controller"
+	"gregor/broker/internal/core/controller"
+	"gregor/broker/internal/core/peers"
 	"gregor/broker/internal/replication/replica"
-	"gregor/broker/meta"
-	"gregor/broker/peers"
 	"gregor/internal/invariants"
+	"gregor/internal/meta"
 )
 
 // A topic's node lists all its partitions, so a change of one ISR does without it. The assignment comes from the

@@ -5,11 +5,11 @@ import (
 	"maps"
 	"slices"
 
-	"gregor/broker/controller"
 	"gregor/broker/internal/core/cluster"
+	"gregor/broker/internal/core/controller"
 	"gregor/broker/internal/core/metatree"
 	"gregor/broker/internal/replication/replica"
-	"gregor/broker/meta"
+	"gregor/internal/meta"
 )
 
 // work is what has happened to a topic that reading the tree would not show. It stays in the backlog until the topic

@@ -4,10 +4,10 @@ import (
 	"maps"
 	"slices"
 
-	"gregor/broker/controller"
+	"gregor/broker/internal/core/controller"
+	"gregor/broker/internal/core/peers"
 	"gregor/broker/internal/replication/election"
 	"gregor/broker/internal/replication/replica"
-	"gregor/broker/peers"
 	"gregor/log/logdir"
 )
 

@@ -6,8 +6,8 @@ import (
 	"sync"
 	"time"
 
-	"gregor/broker/controller"
 	"gregor/broker/internal/core/cluster"
+	"gregor/broker/internal/core/controller"
 	"gregor/broker/internal/replication/liveness"
 	"gregor/internal/limits/backoff"
 )

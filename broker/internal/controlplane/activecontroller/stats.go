@@ -8,9 +8,9 @@ import (
 	"slices"
 	"strings"
 
-	"gregor/broker/controller"
+	"gregor/broker/internal/core/controller"
 	"gregor/broker/internal/replication/election"
-	"gregor/broker/meta"
+	"gregor/internal/meta"
 )
 
 // Stats describes the controller's work. The counters run from the start of the broker. The gauges are zero unless it

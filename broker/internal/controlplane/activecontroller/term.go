@@ -9,15 +9,15 @@ import (
 	"sync/atomic"
 	"time"
 
-	"gregor/broker/controller"
 	"gregor/broker/internal/controlplane/automove"
 	"gregor/broker/internal/controlplane/topics"
 	"gregor/broker/internal/core/cluster"
+	"gregor/broker/internal/core/controller"
 	"gregor/broker/internal/core/metanode"
 	"gregor/broker/internal/core/metatree"
+	"gregor/broker/internal/core/peers"
 	"gregor/broker/internal/replication/replica"
-	"gregor/broker/meta"
-	"gregor/broker/peers"
+	"gregor/internal/meta"
 	"gregor/log/logdir"
 )
 

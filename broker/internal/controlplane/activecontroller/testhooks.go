@@ -4,8 +4,8 @@ import (
 	"slices"
 	"strings"
 
-	"gregor/broker/meta"
-	"gregor/broker/peers"
+	"gregor/broker/internal/core/peers"
+	"gregor/internal/meta"
 )
 
 // Only the tests of the area use this file. They run in a package of their own, so it cannot be an export_test.go.

@@ -5,11 +5,11 @@ import (
 	"slices"
 	"strings"
 
-	"gregor/broker/controller"
 	"gregor/broker/internal/controlplane/topics"
 	"gregor/broker/internal/core/api"
+	"gregor/broker/internal/core/controller"
 	"gregor/broker/internal/core/metatree"
-	"gregor/broker/meta"
+	"gregor/internal/meta"
 )
 
 // watch watches the paths that are not watched yet, until unwatchTopic or the end of the term.

@@ -4,8 +4,8 @@ import (
 	"testing"
 	"time"
 
-	"gregor/internal/admin/placement"
 	"gregor/internal/protocol"
+	"gregor/internal/protocol/placement"
 )
 
 // balanced returns three brokers that have been balanced, with four replicas each.

@@ -4,9 +4,9 @@ import (
 	"testing"
 	"time"
 
-	"gregor/broker/controller"
-	"gregor/broker/meta"
+	"gregor/broker/internal/core/controller"
 	"gregor/internal/admin"
+	"gregor/internal/meta"
 )
 
 func (w *world) throttleFromConsole() ConsoleThrottle {

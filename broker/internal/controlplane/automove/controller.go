@@ -3,9 +3,9 @@ package automove
 import (
 	"context"
 
-	"gregor/broker/controller"
-	"gregor/broker/meta"
-	"gregor/internal/admin/placement"
+	"gregor/broker/internal/core/controller"
+	"gregor/internal/meta"
+	"gregor/internal/protocol/placement"
 )
 
 // Controller is the active controller under one controller epoch. The values for one epoch are equal.

@@ -10,9 +10,9 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"gregor/broker/config"
 	"gregor/broker/internal/core/cluster"
-	"gregor/internal/admin/placement"
+	"gregor/internal/config"
+	"gregor/internal/protocol/placement"
 )
 
 // describeTimeout is how long a broker has to describe its disks.

@@ -1,6 +1,6 @@
 // Package automove moves replicas without an operator. It rebuilds the replicas of a broker that is gone, restores
 // their spread over the racks, and balances the cluster when a broker has joined or a disk fills. Package
-// gregor/internal/admin/placement makes the plans, and the active controller carries them out as ordinary
+// gregor/internal/protocol/placement makes the plans, and the active controller carries them out as ordinary
 // reassignments. See docs/design/automatic-moves.md.
 //
 // Every broker of a cluster has a [Mover], which works only while that broker is the active controller. Each step looks

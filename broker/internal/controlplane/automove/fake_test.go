@@ -15,12 +15,12 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"gregor/broker/config"
-	"gregor/broker/controller"
+	"gregor/broker/internal/core/controller"
 	"gregor/broker/internal/core/metatree"
-	"gregor/broker/meta"
-	"gregor/internal/admin/placement"
+	"gregor/internal/config"
+	"gregor/internal/meta"
 	"gregor/internal/protocol"
+	"gregor/internal/protocol/placement"
 )
 
 const gib = 1 << 30

@@ -7,10 +7,10 @@ import (
 	"sync/atomic"
 	"time"
 
-	"gregor/broker/config"
 	"gregor/broker/internal/core/jobs"
-	"gregor/broker/meta"
-	"gregor/internal/admin/placement"
+	"gregor/internal/config"
+	"gregor/internal/meta"
+	"gregor/internal/protocol/placement"
 )
 
 // The time between two steps.

@@ -10,8 +10,8 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kerr"
 
-	"gregor/internal/admin/placement"
 	"gregor/internal/protocol"
+	"gregor/internal/protocol/placement"
 )
 
 const (

@@ -10,9 +10,9 @@ import (
 	"time"
 
 	"gregor/broker/internal/core/prose"
-	"gregor/internal/admin/placement"
 	"gregor/internal/problem/advice"
 	"gregor/internal/protocol"
+	"gregor/internal/protocol/placement"
 )
 
 // plan has the moves that have not started. It is made once and not for each batch, so that a balance ends even while

@@ -6,7 +6,7 @@ import (
 	"slices"
 
 	"gregor/broker/internal/core/metanode"
-	"gregor/internal/admin/placement"
+	"gregor/internal/protocol/placement"
 )
 
 // loadRacks reads the racks of the brokers that were already down when this controller was elected.

@@ -6,9 +6,9 @@ import (
 	"time"
 
 	"gregor/broker/internal/core/metanode"
-	"gregor/broker/meta"
-	"gregor/internal/admin/placement"
+	"gregor/internal/meta"
 	"gregor/internal/protocol"
+	"gregor/internal/protocol/placement"
 )
 
 // setRacks takes one letter for each broker.

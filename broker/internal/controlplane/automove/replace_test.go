@@ -7,10 +7,10 @@ import (
 	"time"
 
 	"gregor/broker/internal/core/metatree"
-	"gregor/broker/meta"
 	"gregor/internal/admin"
-	"gregor/internal/admin/placement"
+	"gregor/internal/meta"
 	"gregor/internal/protocol"
+	"gregor/internal/protocol/placement"
 )
 
 // lose returns five brokers, of which number 2 has just been found gone. Its partitions are moving.

@@ -7,9 +7,9 @@ import (
 	"strconv"
 	"time"
 
-	"gregor/broker/config"
 	"gregor/broker/internal/core/metatree"
-	"gregor/broker/meta"
+	"gregor/internal/config"
+	"gregor/internal/meta"
 )
 
 const (

@@ -10,9 +10,9 @@ import (
 	"slices"
 
 	"gregor/broker/internal/core/metatree"
-	"gregor/broker/meta"
-	"gregor/internal/admin/placement"
+	"gregor/internal/meta"
 	"gregor/internal/protocol"
+	"gregor/internal/protocol/placement"
 )
 
 // Path is the node that holds the state. Apache Kafka and gregor up to 0.2 ignore it.

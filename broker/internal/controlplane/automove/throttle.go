@@ -11,9 +11,9 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kerr"
 
-	"gregor/broker/controller"
-	"gregor/broker/meta"
+	"gregor/broker/internal/core/controller"
 	"gregor/internal/admin"
+	"gregor/internal/meta"
 )
 
 // editConfig changes a configuration node, and writes it only if it has changed. A topic may have been deleted.

@@ -5,8 +5,8 @@ import (
 	"slices"
 	"time"
 
-	"gregor/internal/admin/placement"
 	"gregor/internal/problem/advice"
+	"gregor/internal/protocol/placement"
 )
 
 // forgetDrained is how long a drained broker of a cluster on ZooKeeper may be absent before its id counts as free.

@@ -9,15 +9,15 @@ import (
 	"sync/atomic"
 	"time"
 
-	"gregor/broker/config"
-	"gregor/broker/controller"
 	"gregor/broker/internal/core/cluster"
+	"gregor/broker/internal/core/controller"
 	"gregor/broker/internal/core/health"
 	"gregor/broker/internal/core/jobs"
 	"gregor/broker/internal/core/metatree"
 	"gregor/broker/internal/security/protection"
-	"gregor/broker/meta"
+	"gregor/internal/config"
 	"gregor/internal/limits/backoff"
+	"gregor/internal/meta"
 	"gregor/internal/problem"
 )
 

@@ -7,9 +7,9 @@ import (
 	"testing"
 	"time"
 
-	"gregor/broker/config"
 	"gregor/broker/internal/core/cluster"
-	"gregor/broker/meta"
+	"gregor/internal/config"
+	"gregor/internal/meta"
 )
 
 const day = 24 * time.Hour

@@ -7,7 +7,7 @@ import (
 	"strings"
 	"time"
 
-	"gregor/broker/config"
+	"gregor/internal/config"
 )
 
 const (

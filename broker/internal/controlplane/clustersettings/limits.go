@@ -5,8 +5,8 @@ import (
 	"strings"
 	"time"
 
-	"gregor/broker/config"
-	"gregor/broker/internal/core/setting"
+	"gregor/internal/config"
+	"gregor/internal/config/setting"
 )
 
 // limits holds the values of retentionKeys. A negative number is no limit.

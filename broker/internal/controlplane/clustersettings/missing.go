@@ -7,8 +7,8 @@ import (
 	"slices"
 	"sync"
 
-	"gregor/broker/config"
-	"gregor/broker/internal/core/setting"
+	"gregor/internal/config"
+	"gregor/internal/config/setting"
 	"gregor/internal/problem"
 )
 

@@ -8,9 +8,9 @@ import (
 	"strconv"
 	"strings"
 
-	"gregor/broker/config"
 	"gregor/broker/internal/core/cluster"
-	"gregor/broker/meta"
+	"gregor/internal/config"
+	"gregor/internal/meta"
 	"gregor/internal/problem"
 )
 

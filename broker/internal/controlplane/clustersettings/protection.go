@@ -4,9 +4,9 @@ import (
 	"context"
 	"maps"
 
-	"gregor/broker/config"
 	"gregor/broker/internal/security/protection"
-	"gregor/broker/meta"
+	"gregor/internal/config"
+	"gregor/internal/meta"
 )
 
 // protectionKey is the entry among a broker's values with its protection.State. Release 0.6 replaces all its values, so

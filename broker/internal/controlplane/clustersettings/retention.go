@@ -3,8 +3,8 @@ package clustersettings
 import (
 	"time"
 
-	"gregor/broker/config"
-	"gregor/broker/internal/core/setting"
+	"gregor/internal/config"
+	"gregor/internal/config/setting"
 )
 
 // retention is the result of a comparison for the code that deletes.

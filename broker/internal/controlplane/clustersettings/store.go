@@ -9,7 +9,7 @@ import (
 	"path"
 
 	"gregor/broker/internal/core/metatree"
-	"gregor/broker/meta"
+	"gregor/internal/meta"
 )
 
 const (

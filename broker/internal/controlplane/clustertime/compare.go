@@ -12,7 +12,6 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"gregor/broker/internal/core/cluster"
-	"gregor/broker/peers"
 	"gregor/internal/protocol"
 )
 
@@ -150,7 +149,7 @@ func (c *Clock) request(ctx context.Context, id int32) (_ *reading, hasTime bool
 	ctx, cancel := context.WithTimeout(ctx, cluster.RequestTimeout)
 	defer cancel()
 	req := kmsg.NewPtrApiVersionsRequest()
-	req.ClientSoftwareName, req.ClientSoftwareVersion = peers.SoftwareName, peers.BrokerSoftwareVersion
+	req.ClientSoftwareName, req.ClientSoftwareVersion = protocol.SoftwareName, protocol.BrokerSoftwareVersion
 	sent := time.Since(c.started)
 	resp, err := c.peers.Client.Request(ctx, id, req)
 	if err != nil {

@@ -4,7 +4,7 @@ import (
 	"context"
 	"time"
 
-	"gregor/broker/meta"
+	"gregor/internal/meta"
 )
 
 // ZooKeeper is the part of a zk.Tree that tells its time.

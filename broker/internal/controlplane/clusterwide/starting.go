@@ -7,7 +7,7 @@ import (
 
 	"gregor/broker/internal/core/api"
 	"gregor/broker/internal/core/relay"
-	"gregor/broker/peers"
+	"gregor/internal/protocol"
 	"gregor/wire"
 )
 
@@ -49,7 +49,7 @@ func (f *Front) whenCurrent(ctx context.Context, req api.Request, serve api.Hand
 	switch {
 	case f.isCurrent():
 	case req.FromBroker: // the controller may be checking which broker it has reached
-	case req.Conn.SoftwareName == peers.SoftwareName || relay.Relayed(req):
+	case req.Conn.SoftwareName == protocol.SoftwareName || relay.Relayed(req):
 		// Commands and the console must be able to show why no controller reaches this broker.
 		f.awaitCurrent(ctx, time.Until(f.operatorDeadline()))
 	default:

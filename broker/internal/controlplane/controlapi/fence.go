@@ -8,9 +8,9 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kerr"
 
-	"gregor/broker/controller"
 	"gregor/broker/internal/core/cluster"
-	"gregor/broker/meta"
+	"gregor/broker/internal/core/controller"
+	"gregor/internal/meta"
 )
 
 // NoBrokerEpoch is the broker epoch in requests of old brokers and tools, which know none.

@@ -8,12 +8,12 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"gregor/broker/controller"
 	"gregor/broker/internal/core/api"
 	"gregor/broker/internal/core/cluster"
+	"gregor/broker/internal/core/controller"
 	"gregor/broker/internal/core/kafkaerr"
 	"gregor/broker/internal/replication/replica"
-	"gregor/broker/meta"
+	"gregor/internal/meta"
 )
 
 // UpdateMetadata (key 6), versions 0 to 8, names the live brokers, the leaders and the controller. As in Apache Kafka

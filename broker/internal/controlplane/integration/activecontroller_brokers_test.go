@@ -9,7 +9,7 @@ import (
 	"gregor/broker/internal/controlplane/activecontroller"
 	"gregor/broker/internal/testkit/brokertest"
 	"gregor/broker/internal/testkit/kafkatest"
-	"gregor/broker/meta"
+	"gregor/internal/meta"
 	"gregor/log/batch"
 )
 

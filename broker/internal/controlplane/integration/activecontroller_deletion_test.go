@@ -11,7 +11,7 @@ import (
 	"gregor/broker"
 	"gregor/broker/internal/controlplane/topics"
 	"gregor/broker/internal/testkit/brokertest"
-	"gregor/broker/meta"
+	"gregor/internal/meta"
 )
 
 // gone says whether nothing knows a topic any more.

@@ -12,10 +12,10 @@ import (
 
 	"gregor/broker"
 	"gregor/broker/internal/controlplane/activecontroller"
-	"gregor/broker/internal/core/systemtopic"
 	"gregor/broker/internal/testkit/brokertest"
 	"gregor/broker/internal/testkit/kafkatest"
-	"gregor/broker/meta"
+	"gregor/internal/config/systemtopic"
+	"gregor/internal/meta"
 	"gregor/internal/testkit/waittest"
 	"gregor/log/logdir"
 )

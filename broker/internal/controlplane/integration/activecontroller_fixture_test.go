@@ -12,7 +12,7 @@ import (
 	"gregor/broker/internal/controlplane/activecontroller"
 	"gregor/broker/internal/controlplane/controlapi"
 	"gregor/broker/internal/testkit/brokertest"
-	"gregor/broker/meta"
+	"gregor/internal/meta"
 	"gregor/internal/testkit/waittest"
 	"gregor/log/logdir"
 	"gregor/log/vfs"

@@ -8,7 +8,7 @@ import (
 
 	"gregor/broker/internal/controlplane/activecontroller"
 	"gregor/broker/internal/testkit/brokertest"
-	"gregor/broker/meta"
+	"gregor/internal/meta"
 )
 
 // settle handles the controller's events until none is left.

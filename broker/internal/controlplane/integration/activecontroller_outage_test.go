@@ -15,7 +15,7 @@ import (
 	"gregor/broker/internal/controlplane/activecontroller"
 	"gregor/broker/internal/testkit/brokertest"
 	"gregor/broker/internal/testkit/kafkatest"
-	"gregor/broker/meta"
+	"gregor/internal/meta"
 )
 
 // outage makes some consecutive calls to the tree fail.

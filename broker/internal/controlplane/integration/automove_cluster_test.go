@@ -12,13 +12,13 @@ import (
 	"gregor/broker/internal/testkit/brokertest"
 	"gregor/broker/internal/testkit/kafkatest"
 	"gregor/broker/internal/testkit/webtest"
-	"gregor/broker/peers"
+	"gregor/internal/protocol"
 	"gregor/internal/testkit/waittest"
 )
 
-func ask(client *kafkatest.Client, name, body string) *peers.QuestionResponse {
+func ask(client *kafkatest.Client, name, body string) *protocol.QuestionResponse {
 	client.T.Helper()
-	return kafkatest.Do[*peers.QuestionResponse](client, 0, &peers.QuestionRequest{Name: name, Body: []byte(body)})
+	return kafkatest.Do[*protocol.QuestionResponse](client, 0, &protocol.QuestionRequest{Name: name, Body: []byte(body)})
 }
 
 func TestAGoneNodeIsReplacedAcrossAChangeOfController(t *testing.T) {

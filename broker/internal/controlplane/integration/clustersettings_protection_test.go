@@ -6,10 +6,10 @@ import (
 	"testing"
 
 	"gregor/broker"
-	"gregor/broker/config"
 	"gregor/broker/internal/security/protection"
 	"gregor/broker/internal/testkit/brokertest"
-	"gregor/broker/meta"
+	"gregor/internal/config"
+	"gregor/internal/meta"
 	"gregor/internal/problem"
 	"gregor/internal/testkit/waittest"
 )

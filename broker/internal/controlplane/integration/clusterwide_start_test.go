@@ -13,7 +13,7 @@ import (
 	"gregor/broker/internal/core/cluster"
 	"gregor/broker/internal/testkit/brokertest"
 	"gregor/broker/internal/testkit/kafkatest"
-	"gregor/broker/peers"
+	"gregor/internal/protocol"
 	"gregor/internal/testkit/waittest"
 )
 
@@ -117,7 +117,7 @@ func TestUninformedNodeSendsClientsAwayButAnswersCommands(t *testing.T) {
 		client.Send(&kmsg.MetadataRequest{Version: 12})
 
 		command := c.Brokers[2].Dial()
-		hello := &kmsg.ApiVersionsRequest{ClientSoftwareName: peers.SoftwareName, ClientSoftwareVersion: "1"}
+		hello := &kmsg.ApiVersionsRequest{ClientSoftwareName: protocol.SoftwareName, ClientSoftwareVersion: "1"}
 		kafkatest.Do[*kmsg.ApiVersionsResponse](command, 3, hello)
 		if got := command.Brokers(); got != c.Brokers[2].Addr() {
 			t.Errorf("a command is told of the brokers %s, want only the node itself", got)

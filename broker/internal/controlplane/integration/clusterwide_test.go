@@ -15,9 +15,9 @@ import (
 	"gregor/broker"
 	"gregor/broker/internal/testkit/brokertest"
 	"gregor/broker/internal/testkit/kafkatest"
-	"gregor/broker/meta"
-	"gregor/broker/peers"
-	"gregor/broker/quota"
+	"gregor/internal/limits/quota"
+	"gregor/internal/meta"
+	"gregor/internal/protocol"
 	"gregor/internal/testkit/waittest"
 	"gregor/log/batch"
 )
@@ -233,7 +233,7 @@ func TestControllerSeesTheSenderOfAForwardedRequest(t *testing.T) {
 
 		// She claims to be a broker in vain.
 		kafkatest.Do[*kmsg.ApiVersionsResponse](alice, 3,
-			&kmsg.ApiVersionsRequest{ClientSoftwareName: peers.SoftwareName, ClientSoftwareVersion: peers.BrokerSoftwareVersion})
+			&kmsg.ApiVersionsRequest{ClientSoftwareName: protocol.SoftwareName, ClientSoftwareVersion: protocol.BrokerSoftwareVersion})
 		admin.SetQuota("app", quota.Mutation, 0.001)
 		resp := kafkatest.Do[*kmsg.CreateTopicsResponse](alice, 5, kafkatest.CreateTopicsRequest(kafkatest.NewTopic("b", 1, 1)))
 		if resp.ThrottleMillis == 0 {

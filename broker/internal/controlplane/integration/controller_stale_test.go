@@ -5,9 +5,9 @@ import (
 	"errors"
 	"testing"
 
-	"gregor/broker/controller"
+	"gregor/broker/internal/core/controller"
 	"gregor/broker/internal/testkit/brokertest"
-	"gregor/broker/meta"
+	"gregor/internal/meta"
 )
 
 // startPair returns the controller of a cluster and another broker's view of it, with their sessions.

@@ -8,7 +8,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 
 	"gregor/broker/internal/testkit/brokertest"
-	"gregor/broker/meta"
+	"gregor/internal/meta"
 )
 
 // Nodes that stop one after the other leave a cluster with too few brokers and no majority. Another replication factor

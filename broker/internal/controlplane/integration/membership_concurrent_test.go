@@ -11,11 +11,11 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"gregor/broker/controller"
 	"gregor/broker/internal/controlplane/topics"
+	"gregor/broker/internal/core/controller"
 	"gregor/broker/internal/testkit/brokertest"
 	"gregor/broker/internal/testkit/kafkatest"
-	"gregor/broker/meta"
+	"gregor/internal/meta"
 	"gregor/internal/testkit/seedtest"
 	"gregor/internal/testkit/waittest"
 	"gregor/log/logdir"

@@ -6,7 +6,7 @@ import (
 
 	"gregor/broker"
 	"gregor/broker/internal/testkit/brokertest"
-	"gregor/broker/meta"
+	"gregor/internal/meta"
 )
 
 func TestNewBrokersStartAtTheSameTime(t *testing.T) {

@@ -9,7 +9,7 @@ import (
 	"gregor/broker"
 	"gregor/broker/internal/core/metanode"
 	"gregor/broker/internal/testkit/brokertest"
-	"gregor/broker/meta"
+	"gregor/internal/meta"
 )
 
 // When all nodes start at once, the quorum can be too busy to commit in time. A node that gave up would stay down.

@@ -8,7 +8,7 @@ import (
 	"gregor/broker/internal/controlplane/controlapi"
 	"gregor/broker/internal/core/testhook"
 	"gregor/broker/internal/testkit/brokertest"
-	"gregor/broker/meta"
+	"gregor/internal/meta"
 	"gregor/internal/testkit/waittest"
 )
 

@@ -13,7 +13,7 @@ import (
 
 	"gregor/broker/internal/testkit/brokertest"
 	"gregor/broker/internal/tiered/owner"
-	"gregor/broker/meta"
+	"gregor/internal/meta"
 )
 
 func TestCopyRunsBesideItsOriginal(t *testing.T) {

@@ -13,14 +13,14 @@ import (
 	"testing"
 
 	"gregor/broker"
-	"gregor/broker/config"
-	"gregor/broker/controller"
+	"gregor/broker/internal/core/controller"
 	"gregor/broker/internal/core/metatree"
 	"gregor/broker/internal/core/testhook"
 	"gregor/broker/internal/quorum/store"
 	"gregor/broker/internal/testkit/brokertest"
 	"gregor/broker/internal/testkit/kafkatest"
-	"gregor/broker/meta"
+	"gregor/internal/config"
+	"gregor/internal/meta"
 	"gregor/internal/testkit/waittest"
 	"gregor/log/logdir"
 )

@@ -15,7 +15,7 @@ import (
 	"gregor/broker/internal/core/metanode"
 	"gregor/broker/internal/testkit/brokertest"
 	"gregor/broker/internal/testkit/kafkatest"
-	"gregor/broker/meta"
+	"gregor/internal/meta"
 	"gregor/internal/testkit/waittest"
 	"gregor/log/vfs"
 	"gregor/log/vfs/faultfs"

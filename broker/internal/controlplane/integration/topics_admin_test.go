@@ -17,7 +17,7 @@ import (
 	"gregor/broker/internal/controlplane/topics"
 	"gregor/broker/internal/testkit/brokertest"
 	"gregor/broker/internal/testkit/kafkatest"
-	"gregor/broker/meta"
+	"gregor/internal/meta"
 )
 
 // listTopics asks Metadata for the names of all topics.

@@ -12,12 +12,12 @@ import (
 	"gregor/broker"
 	"gregor/broker/internal/controlplane/topics"
 	"gregor/broker/internal/core/metanode"
-	"gregor/broker/internal/core/setting"
 	"gregor/broker/internal/testkit/brokertest"
 	"gregor/broker/internal/testkit/kafkatest"
-	"gregor/broker/meta"
-	"gregor/broker/peers"
+	"gregor/internal/config/setting"
+	"gregor/internal/meta"
 	"gregor/internal/problem"
+	"gregor/internal/protocol"
 	"gregor/internal/testkit/waittest"
 )
 
@@ -196,9 +196,9 @@ func TestNodeThatRestartsWithoutTheRegistry(t *testing.T) {
 		q.CreateTopic("plain", []int32{0})
 		s := settingPaths{q.Brokers[0], q.Brokers[0].Dial()}
 		missing := func() problem.List {
-			question := &peers.QuestionRequest{Name: "brokers.health", Body: []byte("{}")}
+			question := &protocol.QuestionRequest{Name: "brokers.health", Body: []byte("{}")}
 			var all problem.List
-			brokertest.Must(t, json.Unmarshal(kafkatest.Do[*peers.QuestionResponse](s.client, 0, question).Body, &all))
+			brokertest.Must(t, json.Unmarshal(kafkatest.Do[*protocol.QuestionResponse](s.client, 0, question).Body, &all))
 			return all.Where(func(p problem.Problem) bool { return p.Kind == problem.RegistryMissing })
 		}
 

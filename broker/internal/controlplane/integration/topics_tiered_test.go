@@ -14,7 +14,7 @@ import (
 	"gregor/broker/internal/testkit/brokertest"
 	"gregor/broker/internal/testkit/kafkatest"
 	"gregor/broker/internal/testkit/tieredtest"
-	"gregor/broker/meta"
+	"gregor/internal/meta"
 )
 
 const tieredKey = "remote.storage.enable"

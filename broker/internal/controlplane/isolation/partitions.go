@@ -6,10 +6,10 @@ import (
 	"slices"
 	"sync/atomic"
 
-	"gregor/broker/controller"
+	"gregor/broker/internal/core/controller"
 	"gregor/broker/internal/replication/liveness"
 	"gregor/broker/internal/replication/replica"
-	"gregor/broker/meta"
+	"gregor/internal/meta"
 )
 
 // sampleSize is how many partitions a round compares with the tree.

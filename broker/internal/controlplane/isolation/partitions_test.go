@@ -4,7 +4,7 @@ import (
 	"context"
 	"testing"
 
-	"gregor/broker/meta"
+	"gregor/internal/meta"
 )
 
 func TestTopicIsDeletedOnlyOnEvidence(t *testing.T) {

@@ -5,10 +5,10 @@ import (
 	"errors"
 	"slices"
 
-	"gregor/broker/controller"
 	"gregor/broker/internal/core/cluster"
+	"gregor/broker/internal/core/controller"
 	"gregor/broker/internal/replication/replica"
-	"gregor/broker/meta"
+	"gregor/internal/meta"
 )
 
 // elect makes this broker the controller if there is none, and starts or ends the controller's work accordingly.

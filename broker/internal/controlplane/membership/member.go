@@ -7,17 +7,17 @@ import (
 	"sync"
 	"time"
 
-	"gregor/broker/controller"
 	"gregor/broker/internal/controlplane/activecontroller"
 	"gregor/broker/internal/core/cluster"
+	"gregor/broker/internal/core/controller"
 	"gregor/broker/internal/core/jobs"
 	"gregor/broker/internal/core/loglimit"
 	"gregor/broker/internal/core/metanode"
 	"gregor/broker/internal/core/metatree"
 	"gregor/broker/internal/integrity/ledger"
 	"gregor/broker/internal/replication/replica"
-	"gregor/broker/meta"
 	"gregor/internal/limits/backoff"
+	"gregor/internal/meta"
 )
 
 // Config is what a Member uses.

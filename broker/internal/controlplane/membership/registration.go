@@ -7,9 +7,9 @@ import (
 	"slices"
 	"time"
 
-	"gregor/broker/controller"
 	"gregor/broker/internal/controlplane/controlapi"
-	"gregor/broker/meta"
+	"gregor/broker/internal/core/controller"
+	"gregor/internal/meta"
 )
 
 // Registration describes the broker's ephemeral node in /brokers/ids.

@@ -7,10 +7,10 @@ import (
 	"testing/synctest"
 	"time"
 
-	"gregor/broker/controller"
 	"gregor/broker/internal/controlplane/controlapi"
+	"gregor/broker/internal/core/controller"
 	"gregor/broker/internal/core/metatree"
-	"gregor/broker/meta"
+	"gregor/internal/meta"
 )
 
 // longSession is a session of a ZooKeeper with minSessionTimeout=60000.

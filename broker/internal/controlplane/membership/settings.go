@@ -5,10 +5,10 @@ import (
 	"errors"
 	"maps"
 
-	"gregor/broker/controller"
+	"gregor/broker/internal/core/controller"
 	"gregor/broker/internal/core/metanode"
 	"gregor/broker/internal/replication/replica"
-	"gregor/broker/meta"
+	"gregor/internal/meta"
 )
 
 // Settings are the functions that read and apply what other brokers and tools have configured. They are called from one

@@ -8,7 +8,7 @@ import (
 	"time"
 
 	"gregor/broker/internal/replication/liveness"
-	"gregor/broker/meta"
+	"gregor/internal/meta"
 )
 
 // A controller applies its decisions to its own replicas, so it cannot work without its disks. It may not even be able

@@ -7,7 +7,7 @@ import (
 	"slices"
 
 	"gregor/broker/internal/core/metanode"
-	"gregor/broker/meta"
+	"gregor/internal/meta"
 )
 
 // A deletion does not wait for a broker that cannot delete its replicas now, provided that the broker will find them

@@ -7,16 +7,16 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"gregor/broker/config"
-	"gregor/broker/controller"
 	"gregor/broker/internal/core/api"
 	"gregor/broker/internal/core/cluster"
+	"gregor/broker/internal/core/controller"
 	"gregor/broker/internal/core/loglimit"
 	"gregor/broker/internal/core/refusal"
 	"gregor/broker/internal/replication/replica"
 	"gregor/broker/internal/security/audit"
-	"gregor/broker/meta"
-	"gregor/broker/quota"
+	"gregor/internal/config"
+	"gregor/internal/limits/quota"
+	"gregor/internal/meta"
 )
 
 // Config is what an Admin uses.

@@ -3,7 +3,7 @@ package topics
 import (
 	"errors"
 
-	"gregor/broker/config"
+	"gregor/internal/config"
 )
 
 // CheckArchivable refuses a configuration that asks for an archive on a broker without one.

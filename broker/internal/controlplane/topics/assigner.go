@@ -4,7 +4,7 @@ import (
 	"context"
 	"time"
 
-	"gregor/broker/meta"
+	"gregor/internal/meta"
 	"gregor/log/logdir"
 )
 

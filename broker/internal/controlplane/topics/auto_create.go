@@ -10,11 +10,12 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"gregor/broker/controller"
 	"gregor/broker/internal/core/api"
 	"gregor/broker/internal/core/cluster"
+	"gregor/broker/internal/core/controller"
 	"gregor/broker/internal/core/kafkaerr"
 	"gregor/broker/internal/core/refusal"
+	"gregor/internal/config/systemtopic"
 )
 
 // AutoCreate creates a topic that a client has asked for by name, if both the client and the settings allow that.
@@ -28,7 +29,7 @@ func (a *Admin) AutoCreate(ctx context.Context, req api.Request, name string, al
 		return err
 	}
 	var err error
-	if controller.IsInternal(name) {
+	if systemtopic.IsInternal(name) {
 		err = a.createInternal(ctx, a.policy.Define(name), req.Sender())
 	} else {
 		quota := mutationQuota{quotas: a.quotas, req: req, strict: true}

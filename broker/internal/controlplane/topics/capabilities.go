@@ -5,10 +5,10 @@ import (
 	"maps"
 	"slices"
 
-	"gregor/broker/config"
 	"gregor/broker/internal/core/metanode"
-	"gregor/broker/internal/core/setting"
 	"gregor/broker/internal/replication/replica"
+	"gregor/internal/config"
+	"gregor/internal/config/setting"
 )
 
 // Capabilities returns those of a broker with these settings.

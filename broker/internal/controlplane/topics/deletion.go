@@ -7,7 +7,7 @@ import (
 	"maps"
 	"slices"
 
-	"gregor/broker/controller"
+	"gregor/broker/internal/core/controller"
 	"gregor/broker/internal/replication/replica"
 	"gregor/log/logdir"
 )

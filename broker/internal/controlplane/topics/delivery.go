@@ -9,12 +9,12 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"gregor/broker/config"
-	"gregor/broker/controller"
 	"gregor/broker/internal/core/api"
+	"gregor/broker/internal/core/controller"
 	"gregor/broker/internal/core/kafkaerr"
-	"gregor/broker/internal/core/systemtopic"
 	"gregor/broker/internal/replication/replica"
+	"gregor/internal/config"
+	"gregor/internal/config/systemtopic"
 	"gregor/internal/protocol/topickey"
 )
 
@@ -44,7 +44,7 @@ func (a *Admin) checkRoute(r route) error {
 		return err
 	}
 	for _, name := range []string{r.source, r.target} {
-		if controller.IsInternal(name) {
+		if systemtopic.IsInternal(name) {
 			return invalidConfig("topic %s is internal: gregor.deliver.to works only between ordinary topics", name)
 		}
 	}

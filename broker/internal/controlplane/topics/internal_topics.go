@@ -11,10 +11,10 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kerr"
 
-	"gregor/broker/controller"
+	"gregor/broker/internal/core/controller"
 	"gregor/broker/internal/core/kafkaerr"
 	"gregor/broker/internal/core/refusal"
-	"gregor/broker/internal/core/systemtopic"
+	"gregor/internal/config/systemtopic"
 	"gregor/internal/problem/advice"
 )
 

@@ -4,16 +4,16 @@ import (
 	"errors"
 	"slices"
 
-	"gregor/broker/config"
-	"gregor/broker/controller"
 	"gregor/broker/internal/replication/replica"
+	"gregor/internal/config"
+	"gregor/internal/config/systemtopic"
 )
 
 // CheckReplicable returns an error if a topic with this configuration must not have several replicas. Message formats 0
 // and 1 carry no leader epoch, so a follower could not tell where its log departs from a new leader's. The coordinators
 // write format 2 whatever the setting says.
 func CheckReplicable(name string, c *config.Topic) error {
-	if c.Magic >= 2 || controller.IsInternal(name) {
+	if c.Magic >= 2 || systemtopic.IsInternal(name) {
 		return nil
 	}
 	return errors.New("a topic with message.format.version below 0.11 cannot have several replicas, because that " +

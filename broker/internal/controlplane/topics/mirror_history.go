@@ -6,7 +6,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 
 	"gregor/broker/internal/core/kafkaerr"
-	"gregor/broker/internal/core/setting"
+	"gregor/internal/config/setting"
 )
 
 // keepMirrorHistory carries those keys through a user's change, which may replace all keys without knowing them. Only

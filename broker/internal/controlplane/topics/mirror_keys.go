@@ -5,7 +5,7 @@ import (
 	"slices"
 	"strings"
 
-	"gregor/broker/internal/core/setting"
+	"gregor/internal/config/setting"
 	"gregor/internal/protocol/topickey"
 )
 

@@ -8,7 +8,7 @@ import (
 
 	"gregor/broker/internal/core/api"
 	"gregor/broker/internal/core/kafkaerr"
-	"gregor/broker/quota"
+	"gregor/internal/limits/quota"
 )
 
 // mutationQuota charges the partitions that one request creates or deletes to its sender's quota (KIP-599).

@@ -4,11 +4,11 @@ import (
 	"maps"
 	"slices"
 
-	"gregor/broker/config"
-	"gregor/broker/controller"
+	"gregor/broker/internal/core/controller"
 	"gregor/broker/internal/core/kafkaerr"
-	"gregor/broker/internal/core/systemtopic"
 	"gregor/broker/internal/replication/replica"
+	"gregor/internal/config"
+	"gregor/internal/config/systemtopic"
 	"gregor/internal/problem"
 )
 

@@ -4,7 +4,7 @@ import (
 	"cmp"
 	"context"
 
-	"gregor/broker/controller"
+	"gregor/broker/internal/core/controller"
 	"gregor/broker/internal/core/kafkaerr"
 	"gregor/broker/internal/replication/replica"
 	"gregor/log/logdir"

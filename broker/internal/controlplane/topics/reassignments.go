@@ -10,7 +10,7 @@ import (
 
 	"gregor/broker/internal/core/api"
 	"gregor/broker/internal/core/kafkaerr"
-	"gregor/broker/meta"
+	"gregor/internal/meta"
 )
 
 // AlterPartitionReassignments (key 45), versions 0 and 1, and ListPartitionReassignments (key 46), version 0.

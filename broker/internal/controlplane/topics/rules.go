@@ -6,10 +6,10 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kerr"
 
-	"gregor/broker/config"
 	"gregor/broker/internal/core/api"
 	"gregor/broker/internal/core/kafkaerr"
-	"gregor/broker/internal/core/setting"
+	"gregor/internal/config"
+	"gregor/internal/config/setting"
 )
 
 // This file has the one list of rules for a topic's settings, which creation, change and mirror links all pass.

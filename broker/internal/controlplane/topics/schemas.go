@@ -4,10 +4,10 @@ import (
 	"fmt"
 	"slices"
 
-	"gregor/broker/config"
-	"gregor/broker/internal/core/setting"
-	"gregor/broker/internal/core/systemtopic"
 	"gregor/broker/internal/replication/replica"
+	"gregor/internal/config"
+	"gregor/internal/config/setting"
+	"gregor/internal/config/systemtopic"
 	"gregor/internal/problem"
 )
 

@@ -6,11 +6,11 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kerr"
 
-	"gregor/broker/config"
 	"gregor/broker/internal/core/kafkaerr"
-	"gregor/broker/internal/core/setting"
-	"gregor/broker/internal/core/systemtopic"
-	"gregor/broker/meta"
+	"gregor/internal/config"
+	"gregor/internal/config/setting"
+	"gregor/internal/config/systemtopic"
+	"gregor/internal/meta"
 )
 
 // This file has the rules for requests that configure tiered storage. Those that Kafka has too use its messages.

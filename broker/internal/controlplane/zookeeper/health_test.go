@@ -10,8 +10,8 @@ import (
 	"testing/synctest"
 	"time"
 
-	"gregor/broker/config"
 	"gregor/broker/internal/core/jobs"
+	"gregor/internal/config"
 	"gregor/internal/problem"
 	"gregor/internal/testkit/certtest"
 )

@@ -1,8 +1,8 @@
 package zookeeper
 
 import (
-	"gregor/broker/config"
-	"gregor/broker/meta/zk"
+	"gregor/broker/internal/controlplane/zookeeper/zk"
+	"gregor/internal/config"
 	"gregor/internal/login/jaas"
 )
 

@@ -5,7 +5,7 @@ import (
 	"strings"
 	"testing"
 
-	"gregor/broker/config"
+	"gregor/internal/config"
 	"gregor/internal/login/jaas"
 	"gregor/internal/testkit/certtest"
 )

@@ -5,9 +5,9 @@ import (
 	"log/slog"
 	"sync/atomic"
 
-	"gregor/broker/config"
+	"gregor/broker/internal/controlplane/zookeeper/zk"
 	"gregor/broker/internal/core/network"
-	"gregor/broker/meta/zk"
+	"gregor/internal/config"
 )
 
 // Session is a session with ZooKeeper.

@@ -5,9 +5,9 @@ import (
 	"log/slog"
 	"strings"
 
-	"gregor/broker/config"
 	"gregor/broker/internal/core/filewatch"
 	"gregor/broker/internal/security/certexpiry"
+	"gregor/internal/config"
 	"gregor/internal/login/tlssettings"
 )
 

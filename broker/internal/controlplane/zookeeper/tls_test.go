@@ -15,7 +15,7 @@ import (
 	"golang.org/x/text/encoding"
 	"golang.org/x/text/encoding/unicode"
 
-	"gregor/broker/config"
+	"gregor/internal/config"
 	"gregor/internal/testkit/certtest"
 )
 

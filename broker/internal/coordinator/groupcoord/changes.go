@@ -5,7 +5,7 @@ import (
 	"log/slog"
 	"strings"
 
-	"gregor/broker/group"
+	"gregor/broker/internal/coordinator/groupcoord/group"
 )
 
 // maxListed limits the members or partitions that one log line names.

@@ -4,7 +4,7 @@ import (
 	"context"
 	"fmt"
 
-	"gregor/broker/group"
+	"gregor/broker/internal/coordinator/groupcoord/group"
 	"gregor/internal/invariants"
 )
 

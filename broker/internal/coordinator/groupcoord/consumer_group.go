@@ -3,11 +3,11 @@ package groupcoord
 import (
 	"github.com/twmb/franz-go/pkg/kerr"
 
-	"gregor/broker/config"
-	"gregor/broker/group"
 	"gregor/broker/internal/coordinator/groupcoord/consumergroup"
+	"gregor/broker/internal/coordinator/groupcoord/group"
 	"gregor/broker/internal/coordinator/groupcoord/groupconfig"
 	"gregor/broker/internal/coordinator/groupcoord/grouphistory"
+	"gregor/internal/config"
 )
 
 // consumerGroup is a group of the consumer protocol (KIP-848) as a modernGroup.

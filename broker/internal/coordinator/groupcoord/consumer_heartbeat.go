@@ -9,8 +9,8 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"gregor/broker/group"
 	"gregor/broker/internal/coordinator/groupcoord/consumergroup"
+	"gregor/broker/internal/coordinator/groupcoord/group"
 	"gregor/broker/internal/core/api"
 	"gregor/broker/internal/core/kafkaerr"
 	"gregor/wire"

@@ -4,8 +4,8 @@ import (
 	"context"
 	"slices"
 
-	"gregor/broker/group"
 	"gregor/broker/internal/coordinator/groupcoord/consumergroup"
+	"gregor/broker/internal/coordinator/groupcoord/group"
 	"gregor/broker/internal/core/api"
 	"gregor/wire"
 )

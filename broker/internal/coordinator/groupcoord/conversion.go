@@ -5,8 +5,8 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kerr"
 
-	"gregor/broker/group"
 	"gregor/broker/internal/coordinator/groupcoord/consumergroup"
+	"gregor/broker/internal/coordinator/groupcoord/group"
 	"gregor/broker/internal/core/kafkaerr"
 )
 

@@ -3,18 +3,18 @@ package groupcoord
 import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"gregor/broker/config"
-	"gregor/broker/group"
 	"gregor/broker/internal/coordinator"
+	"gregor/broker/internal/coordinator/groupcoord/group"
 	"gregor/broker/internal/coordinator/groupcoord/groupconfig"
 	"gregor/broker/internal/coordinator/txncoord"
 	"gregor/broker/internal/core/api"
 	"gregor/broker/internal/core/cluster"
 	"gregor/broker/internal/core/relay"
-	"gregor/broker/internal/core/setting"
-	"gregor/broker/internal/core/systemtopic"
 	"gregor/broker/internal/replication/replica"
-	"gregor/broker/meta"
+	"gregor/internal/config"
+	"gregor/internal/config/setting"
+	"gregor/internal/config/systemtopic"
+	"gregor/internal/meta"
 )
 
 // Config is what a Coordinator needs.

@@ -6,7 +6,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kerr"
 
-	"gregor/broker/group"
+	"gregor/broker/internal/coordinator/groupcoord/group"
 )
 
 // copiedEpoch is the group.Offset.LeaderEpoch of an offset that a mirror link has copied, and tells it from one that a

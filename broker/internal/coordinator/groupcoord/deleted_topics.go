@@ -6,7 +6,7 @@ import (
 	"sync"
 	"sync/atomic"
 
-	"gregor/broker/group"
+	"gregor/broker/internal/coordinator/groupcoord/group"
 	"gregor/broker/internal/coordinator/shrinkmap"
 	"gregor/broker/internal/replication/replica"
 )

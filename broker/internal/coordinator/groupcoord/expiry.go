@@ -6,7 +6,7 @@ import (
 	"slices"
 	"time"
 
-	"gregor/broker/group"
+	"gregor/broker/internal/coordinator/groupcoord/group"
 	"gregor/broker/internal/coordinator/groupcoord/grouprecord"
 	"gregor/broker/internal/core/jobs"
 )

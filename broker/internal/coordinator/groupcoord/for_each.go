@@ -3,7 +3,7 @@ package groupcoord
 import (
 	"iter"
 
-	"gregor/broker/group"
+	"gregor/broker/internal/coordinator/groupcoord/group"
 )
 
 // Summary is what groups of all kinds have in common.

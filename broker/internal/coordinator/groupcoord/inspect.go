@@ -1,7 +1,7 @@
 package groupcoord
 
 import (
-	"gregor/broker/group"
+	"gregor/broker/internal/coordinator/groupcoord/group"
 	"gregor/broker/internal/coordinator/groupcoord/grouphistory"
 )
 

@@ -6,7 +6,7 @@ import (
 	"maps"
 	"slices"
 
-	"gregor/broker/group"
+	"gregor/broker/internal/coordinator/groupcoord/group"
 	"gregor/broker/internal/coordinator/groupcoord/grouprecord"
 )
 

@@ -5,8 +5,8 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kerr"
 
-	"gregor/broker/group"
 	"gregor/broker/internal/coordinator"
+	"gregor/broker/internal/coordinator/groupcoord/group"
 	"gregor/broker/internal/replication/replica"
 	"gregor/log/producer"
 )

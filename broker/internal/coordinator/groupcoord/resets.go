@@ -6,7 +6,7 @@ import (
 	"sync"
 	"time"
 
-	"gregor/broker/group"
+	"gregor/broker/internal/coordinator/groupcoord/group"
 	"gregor/broker/internal/coordinator/shrinkmap"
 	"gregor/broker/internal/core/api"
 	"gregor/wire"

@@ -3,7 +3,7 @@ package groupcoord
 import (
 	"github.com/twmb/franz-go/pkg/kerr"
 
-	"gregor/broker/group"
+	"gregor/broker/internal/coordinator/groupcoord/group"
 	"gregor/broker/internal/coordinator/groupcoord/streamsgroup"
 	"gregor/broker/internal/core/kafkaerr"
 )

@@ -3,7 +3,7 @@ package groupcoord
 import (
 	"context"
 
-	"gregor/broker/group"
+	"gregor/broker/internal/coordinator/groupcoord/group"
 	"gregor/log"
 )
 

@@ -9,13 +9,13 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"gregor/broker/group"
 	"gregor/broker/internal/coordinator"
+	"gregor/broker/internal/coordinator/groupcoord/group"
 	"gregor/broker/internal/coordinator/txncoord"
+	"gregor/broker/internal/coordinator/txncoord/txn"
 	"gregor/broker/internal/replication/replica"
 	"gregor/broker/internal/testkit/brokertest"
 	"gregor/broker/internal/testkit/kafkatest"
-	"gregor/broker/txn"
 	"gregor/internal/testkit/waittest"
 	"gregor/log/vfs/faultfs"
 )

@@ -10,10 +10,10 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 
 	"gregor/broker/internal/core/health"
-	"gregor/broker/internal/core/systemtopic"
 	"gregor/broker/internal/testkit/brokertest"
 	"gregor/broker/internal/testkit/kafkatest"
 	"gregor/broker/internal/testkit/tieredtest"
+	"gregor/internal/config/systemtopic"
 	"gregor/internal/problem"
 	"gregor/log"
 )

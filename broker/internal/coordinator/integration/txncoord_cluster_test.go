@@ -12,11 +12,11 @@ import (
 
 	"gregor/broker"
 	"gregor/broker/internal/coordinator"
+	"gregor/broker/internal/coordinator/txncoord/txn"
 	"gregor/broker/internal/core/cluster"
 	"gregor/broker/internal/replication/replica"
 	"gregor/broker/internal/testkit/brokertest"
 	"gregor/broker/internal/testkit/kafkatest"
-	"gregor/broker/txn"
 	"gregor/internal/testkit/waittest"
 	"gregor/log/batch"
 )

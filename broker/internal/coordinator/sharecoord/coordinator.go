@@ -3,15 +3,15 @@ package sharecoord
 import (
 	"github.com/twmb/franz-go/pkg/kerr"
 
-	"gregor/broker/config"
 	"gregor/broker/internal/coordinator"
 	"gregor/broker/internal/coordinator/sharecoord/sharestate"
 	"gregor/broker/internal/core/cluster"
 	"gregor/broker/internal/core/kafkaerr"
 	"gregor/broker/internal/core/loglimit"
-	"gregor/broker/internal/core/systemtopic"
 	"gregor/broker/internal/replication/replica"
-	"gregor/broker/meta"
+	"gregor/internal/config"
+	"gregor/internal/config/systemtopic"
+	"gregor/internal/meta"
 )
 
 // Config is what a Coordinator needs.

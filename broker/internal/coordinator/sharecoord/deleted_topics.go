@@ -7,7 +7,7 @@ import (
 
 	"gregor/broker/internal/coordinator/sharecoord/sharestate"
 	"gregor/broker/internal/replication/replica"
-	"gregor/broker/meta"
+	"gregor/internal/meta"
 )
 
 // topicSet is a set of topic ids.

@@ -3,10 +3,10 @@ package txncoord
 import (
 	"github.com/twmb/franz-go/pkg/kerr"
 
-	"gregor/broker/controller"
 	"gregor/broker/internal/core/api"
 	"gregor/broker/internal/core/kafkaerr"
-	"gregor/broker/twophase"
+	"gregor/broker/internal/server/twophase"
+	"gregor/internal/config/systemtopic"
 )
 
 // authorizeProducer checks the right to run the transactions of an id.
@@ -17,7 +17,7 @@ func authorizeProducer(req api.Request, id string) *kerr.Error {
 // authorizeTopic checks the right of a client to add a topic to its transaction. As in Kafka, nobody has it for
 // internal topics: the partition of a group is added by AddOffsetsToTxn, which checks the right to the group.
 func authorizeTopic(req api.Request, name string) *kerr.Error {
-	if controller.IsInternal(name) {
+	if systemtopic.IsInternal(name) {
 		return kerr.TopicAuthorizationFailed
 	}
 	return kafkaerr.Of(req.Check(api.Write, api.Topic(name)))

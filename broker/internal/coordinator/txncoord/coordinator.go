@@ -7,16 +7,16 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"gregor/broker/config"
 	"gregor/broker/internal/coordinator"
+	"gregor/broker/internal/coordinator/txncoord/txn"
 	"gregor/broker/internal/core/api"
 	"gregor/broker/internal/core/cluster"
 	"gregor/broker/internal/core/loglimit"
 	"gregor/broker/internal/core/refusal"
-	"gregor/broker/internal/core/systemtopic"
 	"gregor/broker/internal/replication/replica"
-	"gregor/broker/twophase"
-	"gregor/broker/txn"
+	"gregor/broker/internal/server/twophase"
+	"gregor/internal/config"
+	"gregor/internal/config/systemtopic"
 	"gregor/log/producer"
 )
 

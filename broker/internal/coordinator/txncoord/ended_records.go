@@ -6,10 +6,10 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kbin"
 
+	"gregor/broker/internal/coordinator/txncoord/txn"
 	"gregor/broker/internal/replication/replica"
-	"gregor/broker/txn"
-	"gregor/internal/logapi/tierlog"
 	"gregor/log"
+	"gregor/log/tierlog"
 )
 
 // Below transaction version 2, the transactions of a running producer share one epoch. To tell them apart, a leader

@@ -4,7 +4,7 @@ import (
 	"math"
 	"testing"
 
-	"gregor/broker/txn"
+	"gregor/broker/internal/coordinator/txncoord/txn"
 )
 
 func TestEndedRecordsAnswerOnlyForTheirTransactions(t *testing.T) {

@@ -8,8 +8,8 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kerr"
 
+	"gregor/broker/internal/coordinator/txncoord/txn"
 	"gregor/broker/internal/replication/replica"
-	"gregor/broker/txn"
 )
 
 // Write describes what one request writes in a transaction.

@@ -6,8 +6,8 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"gregor/broker/internal/coordinator/txncoord/txn"
 	"gregor/broker/internal/core/relay"
-	"gregor/broker/txn"
 	"gregor/internal/protocol"
 	"gregor/log/producer"
 )

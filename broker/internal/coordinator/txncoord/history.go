@@ -7,8 +7,8 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kerr"
 
+	"gregor/broker/internal/coordinator/txncoord/txn"
 	"gregor/broker/internal/core/relay"
-	"gregor/broker/txn"
 )
 
 // A partition knows an open transaction only by its producer id and epoch. With transaction version 2 these name one

@@ -8,10 +8,10 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"gregor/broker/internal/coordinator/txncoord/txn"
 	"gregor/broker/internal/core/api"
 	"gregor/broker/internal/core/kafkaerr"
-	"gregor/broker/twophase"
-	"gregor/broker/txn"
+	"gregor/broker/internal/server/twophase"
 	"gregor/internal/protocol"
 	"gregor/wire"
 )

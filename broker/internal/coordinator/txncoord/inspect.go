@@ -4,7 +4,7 @@ import (
 	"math"
 	"time"
 
-	"gregor/broker/txn"
+	"gregor/broker/internal/coordinator/txncoord/txn"
 )
 
 // Snapshot is a transactional id at one moment.

@@ -1,7 +1,7 @@
 package txncoord
 
 import (
-	"gregor/broker/txn"
+	"gregor/broker/internal/coordinator/txncoord/txn"
 	"gregor/internal/invariants"
 )
 

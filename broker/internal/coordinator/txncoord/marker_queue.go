@@ -6,8 +6,8 @@ import (
 	"sync"
 	"time"
 
+	"gregor/broker/internal/coordinator/txncoord/txn"
 	"gregor/broker/internal/core/cluster"
-	"gregor/broker/txn"
 	"gregor/log/producer"
 )
 

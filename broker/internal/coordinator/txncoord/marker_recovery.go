@@ -10,9 +10,9 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kerr"
 
+	"gregor/broker/internal/coordinator/txncoord/txn"
 	"gregor/broker/internal/core/relay"
 	"gregor/broker/internal/replication/replica"
-	"gregor/broker/txn"
 	"gregor/internal/limits/backoff"
 	"gregor/internal/protocol"
 	"gregor/log"

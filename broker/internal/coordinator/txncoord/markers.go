@@ -7,10 +7,10 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 
 	"gregor/broker/internal/coordinator"
+	"gregor/broker/internal/coordinator/txncoord/txn"
 	"gregor/broker/internal/core/jobs"
 	"gregor/broker/internal/core/kafkaerr"
 	"gregor/broker/internal/replication/replica"
-	"gregor/broker/txn"
 	"gregor/internal/invariants"
 	"gregor/internal/limits/backoff"
 	"gregor/log"

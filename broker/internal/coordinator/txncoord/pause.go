@@ -5,7 +5,7 @@ import (
 	"slices"
 	"time"
 
-	"gregor/broker/txn"
+	"gregor/broker/internal/coordinator/txncoord/txn"
 	"gregor/internal/invariants"
 )
 

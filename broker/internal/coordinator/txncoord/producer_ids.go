@@ -6,7 +6,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kerr"
 
-	"gregor/broker/txn"
+	"gregor/broker/internal/coordinator/txncoord/txn"
 )
 
 // ProducerIDs hands out ids from the latest block. The rest of the block is lost when the process ends, which does not

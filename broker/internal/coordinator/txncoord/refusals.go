@@ -4,10 +4,10 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"gregor/broker/internal/coordinator/txncoord/txn"
 	"gregor/broker/internal/core/api"
 	"gregor/broker/internal/core/refusal"
-	"gregor/broker/twophase"
-	"gregor/broker/txn"
+	"gregor/broker/internal/server/twophase"
 	"gregor/internal/protocol"
 )
 

@@ -8,7 +8,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"gregor/broker/txn"
+	"gregor/broker/internal/coordinator/txncoord/txn"
 	"gregor/internal/protocol"
 	"gregor/log/producer"
 )

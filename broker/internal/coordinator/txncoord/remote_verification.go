@@ -9,9 +9,9 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"gregor/broker/internal/coordinator/txncoord/txn"
 	"gregor/broker/internal/core/cluster"
-	"gregor/broker/peers"
-	"gregor/broker/txn"
+	"gregor/broker/internal/core/peers"
 )
 
 var errCoordinatorIsLocal = errors.New("this broker has become the coordinator")

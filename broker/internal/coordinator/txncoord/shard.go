@@ -6,7 +6,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 
 	"gregor/broker/internal/coordinator"
-	"gregor/broker/txn"
+	"gregor/broker/internal/coordinator/txncoord/txn"
 	"gregor/log/batch"
 )
 

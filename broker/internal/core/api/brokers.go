@@ -3,7 +3,8 @@ package api
 import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"gregor/broker/peers"
+	"gregor/broker/internal/core/peers"
+	"gregor/internal/protocol"
 	"gregor/internal/protocol/traits"
 )
 
@@ -26,7 +27,7 @@ func (r *Router) fromBroker(req Request) bool {
 // claimsToBeBroker recognizes a gregor by its software. Apache Kafka and older gregors name themselves as their clients
 // do, so they are recognized by the requests that only brokers send.
 func (r *Router) claimsToBeBroker(req Request) bool {
-	if c := req.Conn; c != nil && c.SoftwareVersion == peers.BrokerSoftwareVersion && c.SoftwareName == peers.SoftwareName {
+	if c := req.Conn; c != nil && c.SoftwareVersion == protocol.BrokerSoftwareVersion && c.SoftwareName == protocol.SoftwareName {
 		return true
 	}
 	switch body := req.Body.(type) {

@@ -8,7 +8,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"gregor/broker/quota"
+	"gregor/internal/limits/quota"
 	"gregor/internal/protocol/traits"
 	"gregor/wire"
 )

@@ -10,7 +10,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"gregor/broker/quota"
+	"gregor/internal/limits/quota"
 	"gregor/wire"
 )
 

@@ -5,7 +5,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"gregor/broker/quota"
+	"gregor/internal/limits/quota"
 	"gregor/wire"
 )
 

@@ -6,7 +6,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"gregor/broker/peers"
+	"gregor/broker/internal/core/peers"
 )
 
 // Client sends requests to other live brokers, at the highest version that both support.

@@ -3,7 +3,7 @@ package cluster
 import (
 	"slices"
 
-	"gregor/broker/meta"
+	"gregor/internal/meta"
 )
 
 // Snapshot lists the live brokers and the controller. It is immutable once it is in a Cache.

@@ -6,7 +6,7 @@ import (
 	"slices"
 	"strings"
 
-	"gregor/broker/meta"
+	"gregor/internal/meta"
 )
 
 // nodesPerStep bounds one write of UpdateAll. A step costs one sync, and ZooKeeper takes 1 MiB.

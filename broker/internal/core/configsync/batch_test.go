@@ -7,9 +7,9 @@ import (
 	"log/slog"
 	"testing"
 
-	"gregor/broker/controller"
 	"gregor/broker/internal/core/configsync"
-	"gregor/broker/meta"
+	"gregor/broker/internal/core/controller"
+	"gregor/internal/meta"
 )
 
 type countingTree struct {

@@ -8,8 +8,8 @@ import (
 	"slices"
 	"sync"
 
-	"gregor/broker/controller"
-	"gregor/broker/meta"
+	"gregor/broker/internal/core/controller"
+	"gregor/internal/meta"
 )
 
 // Mirror applies a family of configuration nodes, such as those of all groups.

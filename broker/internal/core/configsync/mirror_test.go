@@ -12,9 +12,9 @@ import (
 
 	"go.uber.org/goleak"
 
-	"gregor/broker/controller"
 	"gregor/broker/internal/core/configsync"
-	"gregor/broker/meta"
+	"gregor/broker/internal/core/controller"
+	"gregor/internal/meta"
 )
 
 func TestMain(m *testing.M) { goleak.VerifyTestMain(m) }

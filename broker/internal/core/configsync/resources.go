@@ -9,8 +9,8 @@ import (
 	"strings"
 	"sync"
 
-	"gregor/broker/controller"
-	"gregor/broker/quota"
+	"gregor/broker/internal/core/controller"
+	"gregor/internal/limits/quota"
 )
 
 // Resources mirrors the configurations of groups or of client metrics subscriptions, by name. Such a resource exists

@@ -8,7 +8,7 @@ import (
 	"sync/atomic"
 	"time"
 
-	"gregor/internal/logapi/diskroom"
+	"gregor/log/diskroom"
 	"gregor/log/vfs"
 )
 

@@ -8,8 +8,8 @@ import (
 	"strings"
 	"time"
 
-	"gregor/internal/logapi/diskturn"
 	"gregor/internal/problem"
+	"gregor/log/diskturn"
 )
 
 // Saturated reports the disks of which more is asked than they deliver, and the work that falls behind because of

@@ -7,7 +7,7 @@ import (
 	"testing/synctest"
 	"time"
 
-	"gregor/internal/logapi/diskturn"
+	"gregor/log/diskturn"
 )
 
 func TestASaturatedDiskIsNamedWithItsUsers(t *testing.T) {

@@ -7,7 +7,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"gregor/broker/twophase"
+	"gregor/broker/internal/server/twophase"
 )
 
 func TestFinder(t *testing.T) {

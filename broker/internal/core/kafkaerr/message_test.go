@@ -10,7 +10,7 @@ import (
 
 	"gregor/broker/internal/core/kafkaerr"
 	"gregor/broker/internal/testkit/kafkatest"
-	"gregor/broker/meta"
+	"gregor/internal/meta"
 )
 
 func TestErrorsOfAdminRequests(t *testing.T) {

@@ -7,7 +7,7 @@ import (
 	"slices"
 
 	"gregor/broker/internal/core/metatree"
-	"gregor/broker/meta"
+	"gregor/internal/meta"
 )
 
 const (

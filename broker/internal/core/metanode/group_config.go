@@ -5,7 +5,7 @@ import (
 	"fmt"
 	"maps"
 
-	"gregor/broker/meta"
+	"gregor/internal/meta"
 )
 
 // /config/groups/ID has the settings of a group and its [Copier]. In memory the copier is one more key, [CopierKey], so

@@ -6,7 +6,7 @@ import (
 	"net/netip"
 	"testing"
 
-	"gregor/broker/meta"
+	"gregor/internal/meta"
 )
 
 func TestCopierIsStoredBesideTheKeys(t *testing.T) {

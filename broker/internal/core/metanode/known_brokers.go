@@ -10,7 +10,7 @@ import (
 	"strconv"
 
 	"gregor/broker/internal/core/metatree"
-	"gregor/broker/meta"
+	"gregor/internal/meta"
 )
 
 // A registration ends with its session, so every broker copies the racks and capabilities of the registered brokers to

@@ -9,7 +9,7 @@ import (
 	"strconv"
 
 	"gregor/broker/internal/core/metatree"
-	"gregor/broker/meta"
+	"gregor/internal/meta"
 )
 
 // The metadata keeps the highest schema id of each context. Records may carry an id although the registry's topic has

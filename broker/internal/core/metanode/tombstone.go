@@ -8,7 +8,7 @@ import (
 	"strconv"
 
 	"gregor/broker/internal/core/metatree"
-	"gregor/broker/meta"
+	"gregor/internal/meta"
 )
 
 // A tombstone records a topic that was deleted while a broker with replicas of it was down. The controller writes it

@@ -8,7 +8,7 @@ import (
 
 	"gregor/broker/internal/core/metanode"
 	"gregor/broker/internal/core/metatree"
-	"gregor/broker/meta"
+	"gregor/internal/meta"
 )
 
 func must(t *testing.T, err error) {

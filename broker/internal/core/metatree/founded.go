@@ -4,7 +4,7 @@ import (
 	"context"
 	"errors"
 
-	"gregor/broker/meta"
+	"gregor/internal/meta"
 )
 
 // FoundedPath is an empty node of a cluster that began on the built-in quorum. It turns on the defaults that would

@@ -4,7 +4,7 @@ import (
 	"context"
 	"slices"
 
-	"gregor/broker/meta"
+	"gregor/internal/meta"
 )
 
 // Listing is the names of a node's children at one moment.

@@ -6,7 +6,7 @@ import (
 	"slices"
 	"time"
 
-	"gregor/broker/meta"
+	"gregor/internal/meta"
 )
 
 // notificationRetention is how long a notification is kept for brokers that have not seen it, as in Kafka.

@@ -7,7 +7,7 @@ import (
 	"slices"
 	"strings"
 
-	"gregor/broker/meta"
+	"gregor/internal/meta"
 )
 
 // Ensure creates a persistent node with data unless it exists. Missing nodes above it are created empty, as in Kafka.

@@ -10,7 +10,7 @@ import (
 	"time"
 
 	"gregor/broker/internal/core/jobs"
-	"gregor/broker/meta"
+	"gregor/internal/meta"
 )
 
 // retryDelay is how long a failed event waits. Other events are handled meanwhile.

@@ -9,7 +9,7 @@ import (
 	"time"
 
 	"gregor/broker/internal/core/jobs"
-	"gregor/broker/meta"
+	"gregor/internal/meta"
 )
 
 func TestFailedEventDelaysNoOther(t *testing.T) {

@@ -3,7 +3,7 @@ package metatree
 import (
 	"context"
 
-	"gregor/broker/meta"
+	"gregor/internal/meta"
 )
 
 // Sync waits until reads of tree show all that was written before. A tree that is not shared is always current.

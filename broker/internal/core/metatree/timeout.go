@@ -5,7 +5,7 @@ import (
 	"fmt"
 	"time"
 
-	"gregor/broker/meta"
+	"gregor/internal/meta"
 )
 
 // callTimeout is how long a call waits for the servers, so that clients learn of an outage.

@@ -7,7 +7,7 @@ import (
 	"testing/synctest"
 	"time"
 
-	"gregor/broker/meta"
+	"gregor/internal/meta"
 )
 
 // stalledTree sets no watch until the context ends.

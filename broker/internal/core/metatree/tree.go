@@ -4,7 +4,7 @@ import (
 	"context"
 	"time"
 
-	"gregor/broker/meta"
+	"gregor/internal/meta"
 )
 
 // Tree is a metadata tree that other brokers and tools change too.

@@ -9,9 +9,9 @@ import (
 	"time"
 	"unicode"
 
-	"gregor/broker/config"
 	"gregor/broker/internal/core/api"
 	"gregor/broker/internal/core/kafkaerr"
+	"gregor/internal/config"
 	"gregor/internal/limits/recent"
 	"gregor/internal/protocol/traits"
 )

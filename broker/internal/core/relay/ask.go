@@ -13,7 +13,7 @@ import (
 	"gregor/broker/internal/core/api"
 	"gregor/broker/internal/core/cluster"
 	"gregor/broker/internal/core/kafkaerr"
-	"gregor/broker/peers"
+	"gregor/broker/internal/core/peers"
 	"gregor/internal/protocol"
 	"gregor/internal/sockerr"
 )
@@ -73,7 +73,7 @@ func (c Caller) askRemote(ctx context.Context, broker int32, name string, body [
 		defer cancel()
 	}
 	user := c.principal()
-	answer, err := c.registry.config.Peers.Request(ctx, broker, &peers.QuestionRequest{
+	answer, err := c.registry.config.Peers.Request(ctx, broker, &protocol.QuestionRequest{
 		Name: name, Body: body,
 		PrincipalType: user.Type, PrincipalName: user.Name, Address: c.conn.Remote.String(), ClientID: c.clientID,
 	})
@@ -83,7 +83,7 @@ func (c Caller) askRemote(ctx context.Context, broker int32, name string, body [
 	if err != nil {
 		return nil, unreachable(broker, err)
 	}
-	resp := answer.(*peers.QuestionResponse)
+	resp := answer.(*protocol.QuestionResponse)
 	c.registry.throttles.extend(c.client(), time.Duration(resp.ThrottleMillis)*time.Millisecond)
 	switch code := kerr.TypedErrorForCode(resp.ErrorCode); code {
 	case nil:

@@ -9,7 +9,7 @@ import (
 
 	"gregor/broker/internal/core/api"
 	"gregor/broker/internal/core/cluster"
-	"gregor/broker/peers"
+	"gregor/internal/protocol"
 	"gregor/wire"
 )
 
@@ -46,7 +46,7 @@ func (r *Registry) Caller(req api.Request) Caller {
 	c := r.newCaller(req.Principal, req.Conn.Remote, req.ClientID)
 	c.unrestricted = req.Unrestricted() && req.Principal == api.Principal{}
 	if req.FromBroker {
-		c.conn.SoftwareName, c.conn.SoftwareVersion = peers.SoftwareName, peers.BrokerSoftwareVersion
+		c.conn.SoftwareName, c.conn.SoftwareVersion = protocol.SoftwareName, protocol.BrokerSoftwareVersion
 	}
 	return c
 }

@@ -6,7 +6,7 @@
 // protocol cannot tell. The function that answers a question checks the user's rights itself.
 //
 // Calls to this broker stay in the process and encode no JSON. Calls to other brokers travel in a
-// peers.QuestionRequest that names the user. A broker believes that name only on its inter-broker listener, and only
+// protocol.QuestionRequest that names the user. A broker believes that name only on its inter-broker listener, and only
 // from a sender with CLUSTER_ACTION, as Kafka does with Envelope. Commands send the same request without a name.
 //
 // A call never waits for a quota. Instead, [Caller.Throttled] tells how long the user has to pause.

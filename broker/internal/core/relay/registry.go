@@ -13,7 +13,7 @@ import (
 	"gregor/broker/internal/core/api"
 	"gregor/broker/internal/core/cluster"
 	"gregor/broker/internal/core/kafkaerr"
-	"gregor/broker/quota"
+	"gregor/internal/limits/quota"
 	"gregor/internal/protocol"
 )
 

@@ -13,8 +13,8 @@ import (
 
 	"gregor/broker/internal/core/api"
 	"gregor/broker/internal/core/kafkaerr"
-	"gregor/broker/peers"
-	"gregor/broker/quota"
+	"gregor/internal/limits/quota"
+	"gregor/internal/protocol"
 	"gregor/internal/protocol/traits"
 	"gregor/wire"
 )
@@ -33,7 +33,7 @@ const forwardRequest = Question[encodedRequest, []byte]("kafka.request")
 // ForwardedKey returns the key of the Kafka request that a question carries, if it does. The body may be nil.
 func ForwardedKey(body kmsg.Request) (key int16, forwarded bool) {
 	var in struct{ Key int16 }
-	q, ok := body.(*peers.QuestionRequest)
+	q, ok := body.(*protocol.QuestionRequest)
 	if !ok || q.Name != string(forwardRequest) || json.Unmarshal(q.Body, &in) != nil {
 		return 0, false
 	}

@@ -14,11 +14,11 @@ import (
 
 	"gregor/broker/internal/core/api"
 	"gregor/broker/internal/core/kafkaerr"
-	"gregor/broker/peers"
+	"gregor/internal/protocol"
 	"gregor/wire"
 )
 
-const questionKey = kmsg.Key(peers.QuestionKey)
+const questionKey = kmsg.Key(protocol.QuestionKey)
 
 // maxOwnQuestion limits the parameters of a question that does not come from another broker.
 const maxOwnQuestion = 2 << 20
@@ -30,7 +30,7 @@ func (r *Registry) Routes() []api.Route {
 
 // handle answers on a goroutine of its own, so that the connection notices when the client leaves during a long scan.
 func (r *Registry) handle(ctx context.Context, req api.Request) wire.Reply {
-	q := req.Body.(*peers.QuestionRequest)
+	q := req.Body.(*protocol.QuestionRequest)
 	c, err := r.callerOf(req, q)
 	if err != nil {
 		return wire.Reply{Body: wire.Message(response(nil, err))}
@@ -52,7 +52,7 @@ func (r *Registry) handle(ctx context.Context, req api.Request) wire.Reply {
 }
 
 // callerOf returns the user whom a question is from.
-func (r *Registry) callerOf(req api.Request, q *peers.QuestionRequest) (Caller, error) {
+func (r *Registry) callerOf(req api.Request, q *protocol.QuestionRequest) (Caller, error) {
 	if q.PrincipalType == "" {
 		if q.Name == string(forwardRequest) || len(q.Body) > maxOwnQuestion {
 			return Caller{}, kafkaerr.New(kerr.InvalidRequest,
@@ -75,7 +75,7 @@ func (r *Registry) callerOf(req api.Request, q *peers.QuestionRequest) (Caller, 
 	return r.newCaller(user, net.TCPAddrFromAddrPort(from), q.ClientID), nil
 }
 
-func (r *Registry) answer(ctx context.Context, c Caller, q *peers.QuestionRequest) (body []byte, err error) {
+func (r *Registry) answer(ctx context.Context, c Caller, q *protocol.QuestionRequest) (body []byte, err error) {
 	a := r.get(q.Name)
 	if a.encoded == nil {
 		return nil, r.unknown(q.Name)
@@ -89,8 +89,8 @@ func (r *Registry) answer(ctx context.Context, c Caller, q *peers.QuestionReques
 	return a.encoded(ctx, c.Request(), q.Body)
 }
 
-func response(body []byte, err error) *peers.QuestionResponse {
-	resp := &peers.QuestionResponse{ErrorCode: kafkaerr.Code(err), Body: body}
+func response(body []byte, err error) *protocol.QuestionResponse {
+	resp := &protocol.QuestionResponse{ErrorCode: kafkaerr.Code(err), Body: body}
 	if message := kafkaerr.Message(err); message != nil {
 		resp.ErrorMessage = *message
 	}

@@ -6,7 +6,7 @@ import (
 	"syscall"
 
 	"gregor/internal/files/osfile"
-	"gregor/internal/logapi/diskroom"
+	"gregor/log/diskroom"
 )
 
 // The advice for each shortage.

@@ -13,7 +13,7 @@ import (
 
 	"gregor/broker/internal/core/jobs"
 	"gregor/broker/internal/core/stamp"
-	"gregor/internal/files/atomicfile"
+	"gregor/log/atomicfile"
 	"gregor/log/logdir"
 	"gregor/log/vfs"
 )

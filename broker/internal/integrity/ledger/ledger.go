@@ -7,13 +7,13 @@ import (
 	"log/slog"
 	"sync"
 
-	"gregor/broker/controller"
+	"gregor/broker/internal/core/controller"
 	"gregor/broker/internal/core/health"
 	"gregor/broker/internal/core/jobs"
 	"gregor/broker/internal/integrity/setaside"
 	"gregor/broker/internal/replication/replica"
-	"gregor/broker/meta"
 	"gregor/internal/limits/backoff"
+	"gregor/internal/meta"
 	"gregor/log/logdir"
 	"gregor/log/vfs"
 )

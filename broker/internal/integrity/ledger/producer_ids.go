@@ -7,8 +7,8 @@ import (
 	"math"
 	"slices"
 
-	"gregor/broker/controller"
-	"gregor/broker/meta"
+	"gregor/broker/internal/core/controller"
+	"gregor/internal/meta"
 	"gregor/internal/protocol/topickey"
 )
 

@@ -14,7 +14,7 @@ import (
 	"gregor/broker/internal/core/metatree"
 	"gregor/broker/internal/replication/logend"
 	"gregor/broker/internal/replication/replica"
-	"gregor/broker/meta"
+	"gregor/internal/meta"
 	"gregor/internal/problem"
 	"gregor/log/logdir"
 )

@@ -6,13 +6,13 @@ import (
 	"fmt"
 	"slices"
 
-	"gregor/broker/controller"
+	"gregor/broker/internal/core/controller"
 	"gregor/broker/internal/core/metatree"
 	"gregor/broker/internal/integrity/setaside"
 	"gregor/broker/internal/replication/election"
 	"gregor/broker/internal/replication/logend"
 	"gregor/broker/internal/replication/replica"
-	"gregor/broker/meta"
+	"gregor/internal/meta"
 	"gregor/log/logdir"
 )
 

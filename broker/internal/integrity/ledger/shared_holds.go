@@ -10,8 +10,8 @@ import (
 
 	"gregor/broker/internal/core/jobs"
 	"gregor/broker/internal/core/metatree"
-	"gregor/broker/meta"
 	"gregor/internal/limits/backoff"
+	"gregor/internal/meta"
 )
 
 // holdsPath has a child for each held configuration node, with the settings that it has lost. The brokers that have not

@@ -12,7 +12,7 @@ import (
 	"gregor/broker/internal/core/relay"
 	"gregor/broker/internal/integrity/setaside"
 	"gregor/broker/internal/replication/replica"
-	"gregor/broker/meta"
+	"gregor/internal/meta"
 	"gregor/internal/problem"
 	"gregor/log/logdir"
 )

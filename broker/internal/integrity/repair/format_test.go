@@ -12,7 +12,7 @@ import (
 
 	"gregor/broker/internal/quorum/store"
 	"gregor/broker/internal/replication/election"
-	"gregor/broker/meta"
+	"gregor/internal/meta"
 	"gregor/log/vfs"
 )
 

@@ -6,12 +6,12 @@ import (
 	"fmt"
 	"slices"
 
-	"gregor/broker/config"
 	"gregor/broker/internal/core/cluster"
 	"gregor/broker/internal/core/decision"
 	"gregor/broker/internal/core/relay"
-	"gregor/broker/internal/core/systemtopic"
 	"gregor/broker/internal/replication/replica"
+	"gregor/internal/config"
+	"gregor/internal/config/systemtopic"
 	"gregor/log"
 	"gregor/log/logdir"
 )

@@ -6,9 +6,9 @@ import (
 	"sync/atomic"
 	"time"
 
-	"gregor/broker/config"
 	"gregor/broker/internal/core/decision"
-	"gregor/broker/internal/core/systemtopic"
+	"gregor/internal/config"
+	"gregor/internal/config/systemtopic"
 	"gregor/internal/problem"
 	"gregor/log"
 	"gregor/log/logdir"

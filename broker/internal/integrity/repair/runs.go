@@ -12,14 +12,14 @@ import (
 	"strconv"
 	"sync"
 
-	"gregor/broker/controller"
 	"gregor/broker/internal/core/cluster"
+	"gregor/broker/internal/core/controller"
 	"gregor/broker/internal/replication/election"
 	"gregor/broker/internal/replication/logend"
 	"gregor/broker/internal/replication/replica"
-	"gregor/internal/files/atomicfile"
 	"gregor/internal/files/spare"
 	"gregor/log"
+	"gregor/log/atomicfile"
 	"gregor/log/logdir"
 	"gregor/log/vfs"
 )

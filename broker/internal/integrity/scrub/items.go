@@ -10,8 +10,8 @@ import (
 
 	"gregor/broker/internal/core/decision"
 	"gregor/broker/internal/core/prose"
-	"gregor/broker/internal/core/systemtopic"
 	"gregor/broker/internal/replication/replica"
+	"gregor/internal/config/systemtopic"
 	"gregor/internal/problem/advice"
 	"gregor/log"
 	"gregor/log/logdir"

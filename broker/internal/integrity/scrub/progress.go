@@ -7,7 +7,7 @@ import (
 	"slices"
 	"time"
 
-	"gregor/internal/files/atomicfile"
+	"gregor/log/atomicfile"
 	"gregor/log/logdir"
 	"gregor/log/vfs"
 )

@@ -10,10 +10,10 @@ import (
 	"math"
 	"path/filepath"
 
-	"gregor/internal/files/atomicfile"
-	"gregor/internal/logapi/diskroom"
-	"gregor/internal/logapi/kept"
 	"gregor/log"
+	"gregor/log/atomicfile"
+	"gregor/log/diskroom"
+	"gregor/log/kept"
 	"gregor/log/logdir"
 	"gregor/log/vfs"
 )

@@ -15,8 +15,8 @@ import (
 
 	"gregor/broker/internal/core/decision"
 	"gregor/broker/internal/core/relay"
-	"gregor/internal/logapi/kept"
 	"gregor/internal/protocol"
+	"gregor/log/kept"
 	"gregor/log/logdir"
 	"gregor/log/vfs"
 )

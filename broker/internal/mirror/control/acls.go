@@ -13,7 +13,7 @@ import (
 	"gregor/broker/internal/mirror/remote"
 	"gregor/broker/internal/mirror/rules"
 	"gregor/broker/internal/security/acl"
-	"gregor/broker/meta"
+	"gregor/internal/meta"
 )
 
 // maxACLs keeps the digests within one node of the metadata, even while all rules are being replaced.

@@ -7,7 +7,7 @@ import (
 	"maps"
 	"slices"
 
-	"gregor/broker/controller"
+	"gregor/broker/internal/core/controller"
 	"gregor/broker/internal/mirror/link"
 	"gregor/broker/internal/mirror/remote"
 	"gregor/internal/protocol/mirrorapi"

@@ -7,9 +7,9 @@ import (
 
 	"gregor/broker/internal/replication/wholelog"
 	"gregor/broker/internal/storage/committed"
-	"gregor/internal/logapi/mirrorlog"
 	"gregor/log"
 	"gregor/log/batch"
+	"gregor/log/mirrorlog"
 )
 
 // searchedOffsets is how much of a log's end a failover searches for COMMIT markers.

@@ -6,9 +6,9 @@ import (
 	"fmt"
 	"slices"
 
+	"gregor/broker/internal/core/peers"
 	"gregor/broker/internal/mirror/remote"
 	"gregor/broker/internal/security/acl"
-	"gregor/broker/peers"
 	"gregor/internal/admin/inventory"
 )
 

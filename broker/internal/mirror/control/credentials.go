@@ -13,11 +13,11 @@ import (
 	"gregor/broker/internal/core/api"
 	"gregor/broker/internal/core/configsync"
 	"gregor/broker/internal/core/kafkaerr"
+	"gregor/broker/internal/core/peers"
 	"gregor/broker/internal/core/relay"
 	"gregor/broker/internal/mirror/remote"
 	"gregor/broker/internal/security/sasl/scram"
-	"gregor/broker/meta"
-	"gregor/broker/peers"
+	"gregor/internal/meta"
 )
 
 // This file has both ends of the question with which a link reads the credentials of another gregor.

@@ -8,14 +8,14 @@ import (
 	"slices"
 	"time"
 
-	"gregor/broker/controller"
+	"gregor/broker/internal/core/controller"
+	"gregor/broker/internal/core/peers"
 	"gregor/broker/internal/mirror/progress"
 	"gregor/broker/internal/records/delivery"
 	"gregor/broker/internal/records/delivery/deliverystate"
 	"gregor/broker/internal/records/delivery/timetable"
-	"gregor/broker/peers"
 	"gregor/internal/admin/inventory"
-	"gregor/internal/admin/placement"
+	"gregor/internal/protocol/placement"
 	"gregor/internal/protocol/topickey"
 )
 

@@ -7,10 +7,10 @@ import (
 	"slices"
 	"strings"
 
-	"gregor/broker/internal/core/systemtopic"
 	"gregor/broker/internal/mirror/remote"
 	"gregor/broker/internal/mirror/rules"
 	"gregor/internal/admin/inventory"
+	"gregor/internal/config/systemtopic"
 	"gregor/internal/protocol"
 	"gregor/internal/protocol/mirrorapi"
 	"gregor/internal/protocol/topickey"

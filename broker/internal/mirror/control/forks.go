@@ -7,14 +7,14 @@ import (
 
 	"gregor/broker/internal/core/api"
 	"gregor/broker/internal/core/prose"
-	"gregor/broker/internal/core/setting"
-	"gregor/broker/internal/core/systemtopic"
 	"gregor/broker/internal/mirror/link"
 	"gregor/broker/internal/mirror/remote"
 	"gregor/broker/internal/mirror/rules"
-	"gregor/internal/logapi/mirrorlog"
+	"gregor/internal/config/setting"
+	"gregor/internal/config/systemtopic"
 	"gregor/internal/protocol/mirrorapi"
 	"gregor/internal/protocol/topickey"
+	"gregor/log/mirrorlog"
 )
 
 // readHistories returns what the source tells of the topics' own mirrors. A topic that it does not describe is left out.

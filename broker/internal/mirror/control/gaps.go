@@ -10,10 +10,10 @@ import (
 
 	"gregor/broker/internal/core/jobs"
 	"gregor/broker/internal/core/relay"
-	"gregor/broker/internal/core/systemtopic"
 	"gregor/broker/internal/mirror/link"
-	"gregor/broker/meta"
 	"gregor/internal/admin/inventory"
+	"gregor/internal/config/systemtopic"
+	"gregor/internal/meta"
 	"gregor/internal/protocol/mirrorapi"
 )
 

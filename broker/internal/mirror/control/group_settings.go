@@ -7,12 +7,12 @@ import (
 	"maps"
 	"slices"
 
-	"gregor/broker/config"
 	"gregor/broker/internal/core/configsync"
 	"gregor/broker/internal/core/metanode"
 	"gregor/broker/internal/core/prose"
 	"gregor/broker/internal/mirror/progress"
 	"gregor/internal/admin/inventory"
+	"gregor/internal/config"
 	"gregor/internal/protocol/mirrorapi"
 )
 

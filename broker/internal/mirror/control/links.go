@@ -7,12 +7,12 @@ import (
 	"maps"
 	"slices"
 
-	"gregor/broker/controller"
 	"gregor/broker/internal/core/api"
+	"gregor/broker/internal/core/controller"
 	"gregor/broker/internal/core/metatree"
 	"gregor/broker/internal/core/relay"
 	"gregor/broker/internal/mirror/link"
-	"gregor/broker/meta"
+	"gregor/internal/meta"
 	"gregor/internal/protocol/mirrorapi"
 )
 

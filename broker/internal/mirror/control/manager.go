@@ -12,11 +12,10 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kerr"
 
-	"gregor/broker/config"
-	"gregor/broker/controller"
 	"gregor/broker/internal/controlplane/topics"
 	"gregor/broker/internal/coordinator/groupcoord"
 	"gregor/broker/internal/core/configsync"
+	"gregor/broker/internal/core/controller"
 	"gregor/broker/internal/core/jobs"
 	"gregor/broker/internal/core/kafkaerr"
 	"gregor/broker/internal/core/metatree"
@@ -27,9 +26,10 @@ import (
 	"gregor/broker/internal/replication/replica"
 	"gregor/broker/internal/security/acl/authorizer"
 	"gregor/broker/internal/security/audit"
-	"gregor/broker/meta"
 	"gregor/internal/admin/inventory"
+	"gregor/internal/config"
 	"gregor/internal/login/clientauth"
+	"gregor/internal/meta"
 	"gregor/internal/problem"
 )
 

@@ -8,13 +8,13 @@ import (
 	"maps"
 	"slices"
 
-	"gregor/broker/controller"
-	"gregor/broker/internal/core/systemtopic"
+	"gregor/broker/internal/core/controller"
 	"gregor/broker/internal/mirror/link"
 	"gregor/broker/internal/mirror/remote"
 	"gregor/broker/internal/replication/replica"
-	"gregor/broker/meta"
 	"gregor/internal/admin/inventory"
+	"gregor/internal/config/systemtopic"
+	"gregor/internal/meta"
 	"gregor/internal/protocol/topickey"
 )
 

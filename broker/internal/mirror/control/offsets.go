@@ -12,14 +12,14 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kerr"
 
-	"gregor/broker/controller"
+	"gregor/broker/internal/core/controller"
 	"gregor/broker/internal/core/prose"
 	"gregor/broker/internal/core/relay"
 	"gregor/broker/internal/mirror/remote"
 	"gregor/internal/admin/inventory"
-	"gregor/internal/admin/placement"
 	"gregor/internal/invariants"
 	"gregor/internal/protocol/mirrorapi"
+	"gregor/internal/protocol/placement"
 )
 
 // offsetBytesPerRequest keeps a request within the size of a question, and a commit within that of a batch.

@@ -6,7 +6,7 @@ import (
 	"errors"
 
 	"gregor/broker/internal/mirror/link"
-	"gregor/broker/meta"
+	"gregor/internal/meta"
 )
 
 // optionalNode is a node of a link as it was read. One that does not exist has the zero value.

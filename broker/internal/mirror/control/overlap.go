@@ -11,8 +11,8 @@ import (
 	"gregor/broker/internal/core/api"
 	"gregor/broker/internal/mirror/link"
 	"gregor/broker/internal/mirror/remote"
-	"gregor/internal/logapi/mirrorlog"
 	"gregor/internal/protocol/mirrorapi"
+	"gregor/log/mirrorlog"
 )
 
 // A leader follows the source's log start even past its own end, where it has no record left to compare. That is right

@@ -10,7 +10,7 @@ import (
 	"strings"
 	"time"
 
-	"gregor/broker/controller"
+	"gregor/broker/internal/core/controller"
 	"gregor/broker/internal/mirror/link"
 	"gregor/broker/internal/mirror/remote"
 	"gregor/broker/internal/mirror/rules"

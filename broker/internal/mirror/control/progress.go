@@ -10,7 +10,7 @@ import (
 	"gregor/broker/internal/records/delivery/timetable"
 	"gregor/broker/internal/replication/replica"
 	"gregor/internal/admin/inventory"
-	"gregor/internal/admin/placement"
+	"gregor/internal/protocol/placement"
 )
 
 // storeTimeout limits the wait for this cluster's coordinators.

@@ -15,8 +15,8 @@ import (
 	"gregor/broker/internal/mirror/remote"
 	"gregor/broker/internal/mirror/rules"
 	"gregor/broker/internal/security/acl"
-	"gregor/broker/quota"
 	"gregor/internal/admin/inventory"
+	"gregor/internal/limits/quota"
 )
 
 // In this file, the name of a quota is the path of its entity, a slash and its key.

@@ -8,9 +8,9 @@ import (
 	"slices"
 	"time"
 
+	"gregor/broker/internal/core/peers"
 	"gregor/broker/internal/mirror/remote"
 	"gregor/broker/internal/mirror/rules"
-	"gregor/broker/peers"
 	"gregor/internal/admin/inventory"
 	"gregor/internal/limits/backoff"
 	"gregor/internal/protocol/mirrorapi"

@@ -8,11 +8,11 @@ import (
 	"strings"
 	"time"
 
-	"gregor/broker/controller"
-	"gregor/broker/internal/core/setting"
+	"gregor/broker/internal/core/controller"
+	"gregor/broker/internal/core/peers"
 	"gregor/broker/internal/mirror/remote"
-	"gregor/broker/peers"
 	"gregor/internal/admin/inventory"
+	"gregor/internal/config/setting"
 	"gregor/internal/protocol"
 )
 

@@ -8,9 +8,9 @@ import (
 	"sync"
 
 	"gregor/broker/internal/core/relay"
-	"gregor/broker/internal/core/systemtopic"
 	"gregor/broker/internal/registry/model"
 	"gregor/broker/internal/storage/committed"
+	"gregor/internal/config/systemtopic"
 	"gregor/log/batch"
 )
 

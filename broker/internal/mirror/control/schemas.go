@@ -11,10 +11,10 @@ import (
 	"gregor/broker/internal/core/api"
 	"gregor/broker/internal/core/metanode"
 	"gregor/broker/internal/core/relay"
-	"gregor/broker/internal/core/systemtopic"
 	"gregor/broker/internal/mirror/link"
 	"gregor/broker/internal/mirror/remote"
 	"gregor/internal/admin/inventory"
+	"gregor/internal/config/systemtopic"
 	"gregor/internal/protocol/mirrorapi"
 )
 

@@ -7,12 +7,12 @@ import (
 	"maps"
 	"slices"
 
-	"gregor/broker/internal/core/setting"
-	"gregor/broker/internal/core/systemtopic"
 	"gregor/broker/internal/mirror/link"
 	"gregor/broker/internal/mirror/remote"
 	"gregor/broker/internal/mirror/rules"
 	"gregor/internal/admin/inventory"
+	"gregor/internal/config/setting"
+	"gregor/internal/config/systemtopic"
 )
 
 // settingsPerRound limits the work that a link with many topics causes at its source.

@@ -11,9 +11,9 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kerr"
 
-	"gregor/broker/controller"
 	"gregor/broker/internal/coordinator"
 	"gregor/broker/internal/coordinator/sharecoord/sharestate"
+	"gregor/broker/internal/core/controller"
 	"gregor/broker/internal/core/prose"
 	"gregor/broker/internal/mirror/progress"
 	"gregor/broker/internal/mirror/remote"

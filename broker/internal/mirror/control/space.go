@@ -8,7 +8,7 @@ import (
 	"slices"
 
 	"gregor/broker/internal/core/prose"
-	"gregor/broker/internal/core/setting"
+	"gregor/internal/config/setting"
 	"gregor/internal/protocol/mirrorapi"
 )
 

@@ -6,16 +6,16 @@ import (
 	"slices"
 	"time"
 
-	"gregor/broker/controller"
+	"gregor/broker/internal/core/controller"
 	"gregor/broker/internal/core/prose"
-	"gregor/broker/internal/core/setting"
 	"gregor/broker/internal/mirror/link"
 	"gregor/broker/internal/mirror/rules"
 	"gregor/broker/internal/replication/replica"
+	"gregor/internal/config/setting"
 	"gregor/internal/invariants"
-	"gregor/internal/logapi/mirrorlog"
 	"gregor/internal/protocol/mirrorapi"
 	"gregor/internal/protocol/topickey"
+	"gregor/log/mirrorlog"
 )
 
 // topic is a local topic of a link, as it was at one moment.

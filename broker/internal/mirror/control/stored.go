@@ -6,11 +6,11 @@ import (
 	"maps"
 	"regexp"
 
-	"gregor/broker/controller"
+	"gregor/broker/internal/core/controller"
 	"gregor/broker/internal/core/metatree"
 	"gregor/broker/internal/mirror/link"
-	"gregor/broker/meta"
 	"gregor/internal/admin/inventory"
+	"gregor/internal/meta"
 )
 
 const maxPatternBytes = 32 << 10

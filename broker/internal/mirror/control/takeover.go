@@ -5,12 +5,12 @@ import (
 	"slices"
 	"strconv"
 
-	"gregor/broker/controller"
 	"gregor/broker/internal/mirror/link"
 	"gregor/broker/internal/mirror/rules"
 	"gregor/broker/internal/security/acl"
-	"gregor/broker/quota"
 	"gregor/internal/admin/inventory"
+	"gregor/internal/config/systemtopic"
+	"gregor/internal/limits/quota"
 )
 
 // A link changes only the ACLs, users and quotas that it owns. On the way back they all exist already, so --adopt takes
@@ -26,7 +26,7 @@ func (p *plan) planTakeover(ctx context.Context) error {
 	}
 	var outside []string
 	for _, t := range p.manager.Catalog.Unsorted() {
-		if _, added := p.added[t.Name]; !added && linkOf(t) != p.next.Name && !controller.IsInternal(t.Name) {
+		if _, added := p.added[t.Name]; !added && linkOf(t) != p.next.Name && !systemtopic.IsInternal(t.Name) {
 			outside = append(outside, t.Name)
 		}
 	}

@@ -13,9 +13,9 @@ import (
 	"gregor/broker/internal/mirror/link"
 	"gregor/broker/internal/replication/replica"
 	"gregor/broker/internal/replication/wholelog"
-	"gregor/internal/logapi/mirrorlog"
 	"gregor/internal/protocol/mirrorapi"
 	"gregor/log"
+	"gregor/log/mirrorlog"
 )
 
 // Partitions are copied independently, so a failover may find a transaction open in one and committed in another. It

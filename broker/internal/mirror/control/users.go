@@ -14,8 +14,8 @@ import (
 	"gregor/broker/internal/mirror/rules"
 	"gregor/broker/internal/security/acl"
 	"gregor/broker/internal/security/sasl/scram"
-	"gregor/broker/quota"
 	"gregor/internal/admin/inventory"
+	"gregor/internal/limits/quota"
 )
 
 func principalOf(user string) string { return "User:" + user }

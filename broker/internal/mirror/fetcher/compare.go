@@ -6,8 +6,8 @@ import (
 	"fmt"
 	"slices"
 
-	"gregor/internal/logapi/mirrorlog"
 	"gregor/log/batch"
+	"gregor/log/mirrorlog"
 )
 
 // comparison is the search for the last record that both logs have. It begins with the last offset. Where compaction

@@ -11,8 +11,8 @@ import (
 	"gregor/broker/internal/replication/fetchclient"
 	"gregor/broker/internal/replication/replica"
 	"gregor/internal/invariants"
-	"gregor/internal/logapi/diskturn"
 	"gregor/log"
+	"gregor/log/diskturn"
 )
 
 // phase says what a cursor fetches for.

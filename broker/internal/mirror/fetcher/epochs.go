@@ -6,7 +6,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"gregor/internal/admin/placement"
+	"gregor/internal/protocol/placement"
 	"gregor/log/batch"
 )
 

@@ -10,9 +10,9 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"gregor/broker/internal/core/peers"
 	"gregor/broker/internal/mirror/link"
 	"gregor/broker/internal/replication/fetchclient"
-	"gregor/broker/peers"
 	"gregor/internal/limits/backoff"
 )
 

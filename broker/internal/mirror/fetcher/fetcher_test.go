@@ -12,10 +12,10 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 
 	"gregor/broker/internal/replication/isr"
-	"gregor/internal/logapi/mirrorlog"
 	"gregor/internal/protocol/mirrorapi"
 	"gregor/internal/testkit/seedtest"
 	"gregor/log/batch"
+	"gregor/log/mirrorlog"
 )
 
 func TestCopiesGapsAndLogStarts(t *testing.T) {

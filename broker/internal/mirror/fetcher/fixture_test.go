@@ -12,11 +12,11 @@ import (
 	"testing/synctest"
 	"time"
 
-	"gregor/broker/config"
-	"gregor/broker/controller"
+	"gregor/broker/internal/core/controller"
 	"gregor/broker/internal/mirror/link"
 	"gregor/broker/internal/replication/isr"
 	"gregor/broker/internal/replication/replica"
+	"gregor/internal/config"
 	"gregor/internal/protocol/mirrorapi"
 	"gregor/internal/protocol/topickey"
 	"gregor/log"

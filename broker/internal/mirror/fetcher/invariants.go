@@ -2,8 +2,8 @@ package fetcher
 
 import (
 	"gregor/internal/invariants"
-	"gregor/internal/logapi/mirrorlog"
 	"gregor/internal/protocol/mirrorapi"
+	"gregor/log/mirrorlog"
 )
 
 // The functions in this file run only behind invariants.Enabled. Once a writer is void, others may change its log. So a

@@ -13,9 +13,9 @@ import (
 	"gregor/broker/internal/replication/fetchclient"
 	"gregor/broker/internal/replication/replica"
 	"gregor/internal/invariants"
-	"gregor/internal/logapi/mirrorlog"
 	"gregor/internal/protocol/mirrorapi"
 	"gregor/log"
+	"gregor/log/mirrorlog"
 )
 
 // partition is a mirror partition under one local leader epoch and one state of its topic.

@@ -4,8 +4,8 @@ import (
 	"fmt"
 	"slices"
 
-	"gregor/internal/logapi/mirrorlog"
 	"gregor/log/batch"
+	"gregor/log/mirrorlog"
 )
 
 // rejoin is the way back for a log that has ended the transactions which were open at a failover by itself. Above the

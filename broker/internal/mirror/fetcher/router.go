@@ -10,8 +10,8 @@ import (
 	"sync/atomic"
 	"time"
 
+	"gregor/broker/internal/core/peers"
 	"gregor/broker/internal/mirror/link"
-	"gregor/broker/peers"
 	"gregor/internal/limits/backoff"
 	"gregor/internal/limits/pacing"
 )

@@ -13,9 +13,9 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"gregor/broker/internal/core/peers"
 	"gregor/broker/internal/mirror/link"
-	"gregor/broker/meta"
-	"gregor/broker/peers"
+	"gregor/internal/meta"
 	"gregor/log/batch"
 )
 

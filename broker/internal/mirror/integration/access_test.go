@@ -13,7 +13,7 @@ import (
 	"gregor/broker/internal/security/sasl/scram"
 	"gregor/broker/internal/testkit/brokertest"
 	"gregor/broker/internal/testkit/kafkatest"
-	"gregor/broker/meta"
+	"gregor/internal/meta"
 	"gregor/internal/protocol/mirrorapi"
 	"gregor/internal/testkit/waittest"
 )

@@ -11,7 +11,7 @@ import (
 	"gregor/broker/internal/mirror/link"
 	"gregor/broker/internal/testkit/brokertest"
 	"gregor/broker/internal/testkit/kafkatest"
-	"gregor/broker/meta"
+	"gregor/internal/meta"
 	"gregor/internal/problem"
 	"gregor/internal/protocol/mirrorapi"
 )

@@ -18,7 +18,7 @@ import (
 	"gregor/broker/internal/mirror/control"
 	"gregor/broker/internal/testkit/brokertest"
 	"gregor/broker/internal/testkit/kafkatest"
-	"gregor/broker/peers"
+	"gregor/internal/protocol"
 	"gregor/internal/protocol/mirrorapi"
 	"gregor/internal/testkit/waittest"
 	"gregor/log/batch"
@@ -80,7 +80,7 @@ func named(topics ...string) mirrorapi.Selection { return mirrorapi.Selection{To
 func ask[Out any](s *side, question string, in any) (out Out, err error) {
 	s.T.Helper()
 	body, _ := json.Marshal(in)
-	resp := kafkatest.Do[*peers.QuestionResponse](s.Client, 0, &peers.QuestionRequest{Name: question, Body: body})
+	resp := kafkatest.Do[*protocol.QuestionResponse](s.Client, 0, &protocol.QuestionRequest{Name: question, Body: body})
 	if err := relay.ErrorOf(resp.ErrorCode, &resp.ErrorMessage); err != nil {
 		return out, err
 	}

@@ -8,10 +8,10 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"gregor/broker/internal/core/setting"
 	"gregor/broker/internal/mirror/link"
 	"gregor/broker/internal/testkit/brokertest"
 	"gregor/broker/internal/testkit/kafkatest"
+	"gregor/internal/config/setting"
 	"gregor/internal/protocol/mirrorapi"
 	"gregor/internal/testkit/waittest"
 	"gregor/log/batch"

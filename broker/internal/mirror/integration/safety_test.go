@@ -11,8 +11,8 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"gregor/broker"
-	"gregor/broker/group"
 	"gregor/broker/internal/coordinator/groupcoord"
+	"gregor/broker/internal/coordinator/groupcoord/group"
 	"gregor/broker/internal/mirror/control"
 	"gregor/broker/internal/testkit/brokertest"
 	"gregor/broker/internal/testkit/kafkatest"

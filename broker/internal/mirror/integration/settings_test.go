@@ -10,7 +10,7 @@ import (
 	"gregor/broker/internal/mirror/link"
 	"gregor/broker/internal/testkit/brokertest"
 	"gregor/broker/internal/testkit/kafkatest"
-	"gregor/broker/meta"
+	"gregor/internal/meta"
 	"gregor/internal/protocol/mirrorapi"
 	"gregor/internal/testkit/waittest"
 )

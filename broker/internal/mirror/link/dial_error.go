@@ -7,9 +7,9 @@ import (
 	"strconv"
 	"strings"
 
-	"gregor/broker/meta"
-	"gregor/broker/peers"
+	"gregor/broker/internal/core/peers"
 	"gregor/internal/login/lockout"
+	"gregor/internal/meta"
 	"gregor/internal/protocol/mirrorapi"
 	"gregor/internal/sockerr"
 )

@@ -4,8 +4,8 @@ import (
 	"context"
 	"errors"
 
-	"gregor/broker/meta"
 	"gregor/internal/admin/inventory"
+	"gregor/internal/meta"
 )
 
 // GapsPath has the result of the last comparison. It is no node of its own, so that an older gregor can delete the link.

@@ -6,7 +6,7 @@ import (
 	"errors"
 	"fmt"
 
-	"gregor/broker/meta"
+	"gregor/internal/meta"
 )
 
 // Root has a child for each link. It does not exist until the first is created.

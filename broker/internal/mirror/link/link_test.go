@@ -5,9 +5,9 @@ import (
 	"strings"
 	"testing"
 
-	"gregor/broker/meta"
-	"gregor/broker/peers"
+	"gregor/broker/internal/core/peers"
 	"gregor/internal/login/clientauth"
+	"gregor/internal/meta"
 	"gregor/internal/protocol/mirrorapi"
 )
 

@@ -5,7 +5,7 @@ import (
 	"encoding/json"
 	"fmt"
 
-	"gregor/broker/meta"
+	"gregor/internal/meta"
 	"gregor/internal/protocol/mirrorapi"
 )
 

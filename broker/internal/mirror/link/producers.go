@@ -4,7 +4,7 @@ import (
 	"fmt"
 	"strings"
 
-	"gregor/internal/logapi/mirrorlog"
+	"gregor/log/mirrorlog"
 )
 
 // Producers is a list in its stored form, such as "7:2,9:0", which keeps a Topic comparable.

@@ -7,7 +7,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kerr"
 
-	"gregor/broker/peers"
+	"gregor/broker/internal/core/peers"
 	"gregor/internal/protocol"
 )
 
@@ -19,7 +19,7 @@ const OtherClusterAdvice = "if the address is wrong, correct it with gregor mirr
 // Continues reports whether a broker belongs to a gregor that was restored without a loss from the cluster with an id.
 // It then has another id, but all that was copied from that cluster.
 func Continues(ctx context.Context, conn *peers.Conn, id string) (continues bool, err error) {
-	req := &peers.QuestionRequest{Name: string(protocol.ContinuesCluster)}
+	req := &protocol.QuestionRequest{Name: string(protocol.ContinuesCluster)}
 	if _, err := conn.Version(req); err != nil {
 		return false, nil // it is no gregor
 	}
@@ -30,7 +30,7 @@ func Continues(ctx context.Context, conn *peers.Conn, id string) (continues bool
 	if err != nil {
 		return false, err
 	}
-	resp := response.(*peers.QuestionResponse)
+	resp := response.(*protocol.QuestionResponse)
 	if resp.ErrorCode == kerr.UnsupportedVersion.Code { // an older release
 		return false, nil
 	}

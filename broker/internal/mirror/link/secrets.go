@@ -6,8 +6,8 @@ import (
 	"fmt"
 	"strings"
 
-	"gregor/broker/config"
 	"gregor/broker/internal/security/passwordencoder"
+	"gregor/internal/config"
 	"gregor/internal/protocol/mirrorapi"
 )
 

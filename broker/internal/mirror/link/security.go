@@ -12,10 +12,10 @@ import (
 
 	"github.com/twmb/franz-go/pkg/sasl"
 
-	"gregor/broker/config"
-	"gregor/broker/internal/core/setting"
+	"gregor/broker/internal/core/peers"
 	"gregor/broker/internal/security/certexpiry"
-	"gregor/broker/peers"
+	"gregor/internal/config"
+	"gregor/internal/config/setting"
 	"gregor/internal/login/clientauth"
 	"gregor/internal/login/kerberos/initiator"
 	"gregor/internal/login/kerberos/krb5conf"

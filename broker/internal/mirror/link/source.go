@@ -12,11 +12,11 @@ import (
 	"time"
 
 	"gregor/broker/internal/core/network"
+	"gregor/broker/internal/core/peers"
 	"gregor/broker/internal/security/certexpiry"
-	"gregor/broker/meta"
-	"gregor/broker/peers"
 	"gregor/internal/login/clientauth"
 	"gregor/internal/login/lockout"
+	"gregor/internal/meta"
 	"gregor/internal/problem"
 	"gregor/internal/protocol/mirrorapi"
 )

@@ -6,11 +6,11 @@ import (
 	"fmt"
 	"sync"
 
-	"gregor/broker/config"
 	"gregor/broker/internal/core/metatree"
 	"gregor/broker/internal/core/network"
-	"gregor/broker/meta"
+	"gregor/internal/config"
 	"gregor/internal/login/clientauth"
+	"gregor/internal/meta"
 )
 
 // Sources gives a broker the sources of the stored links. It reads nothing until it is asked.

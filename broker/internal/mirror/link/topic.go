@@ -5,8 +5,8 @@ import (
 	"strconv"
 	"strings"
 
-	"gregor/broker/controller"
 	"gregor/broker/internal/controlplane/topics"
+	"gregor/broker/internal/core/controller"
 	"gregor/internal/protocol/mirrorapi"
 	"gregor/internal/protocol/topickey"
 )

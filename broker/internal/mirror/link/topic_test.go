@@ -4,8 +4,8 @@ import (
 	"slices"
 	"testing"
 
-	"gregor/internal/logapi/mirrorlog"
 	"gregor/internal/protocol/topickey"
+	"gregor/log/mirrorlog"
 )
 
 func TestStoredFormOfAStop(t *testing.T) {

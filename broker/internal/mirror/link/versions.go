@@ -5,7 +5,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"gregor/broker/peers"
+	"gregor/broker/internal/core/peers"
 )
 
 // minFetchVersion is that of Kafka 1.0, at which Azure Event Hubs ends. It has record batches and the log start offset.

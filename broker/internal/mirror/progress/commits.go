@@ -7,9 +7,9 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kerr"
 
+	"gregor/broker/internal/coordinator/txncoord/txn"
 	"gregor/broker/internal/core/api"
-	"gregor/broker/internal/core/systemtopic"
-	"gregor/broker/txn"
+	"gregor/internal/config/systemtopic"
 	"gregor/internal/limits/backoff"
 )
 

@@ -4,19 +4,19 @@ import (
 	"context"
 	"slices"
 
-	"gregor/broker/controller"
 	"gregor/broker/internal/coordinator/groupcoord"
 	"gregor/broker/internal/coordinator/sharecoord"
 	"gregor/broker/internal/coordinator/txncoord"
 	"gregor/broker/internal/core/api"
 	"gregor/broker/internal/core/configsync"
+	"gregor/broker/internal/core/controller"
 	"gregor/broker/internal/core/relay"
-	"gregor/broker/internal/core/setting"
 	"gregor/broker/internal/records/delivery"
 	"gregor/broker/internal/records/delivery/deliverystate"
 	"gregor/broker/internal/replication/replica"
-	"gregor/internal/admin/placement"
+	"gregor/internal/config/setting"
 	"gregor/internal/protocol"
+	"gregor/internal/protocol/placement"
 )
 
 // Stores is where a cluster keeps the progress and the settings of its readers.

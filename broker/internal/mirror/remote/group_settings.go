@@ -10,8 +10,8 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"gregor/broker/internal/core/peers"
 	"gregor/broker/internal/mirror/progress"
-	"gregor/broker/peers"
 )
 
 // GroupSettings returns the matching groups that have keys of their own, or whose keys the link's user may not read.

@@ -8,7 +8,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"gregor/broker/peers"
+	"gregor/broker/internal/core/peers"
 	"gregor/internal/protocol/traits"
 )
 

@@ -9,9 +9,9 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"gregor/broker/internal/core/peers"
 	"gregor/broker/internal/core/prose"
 	"gregor/broker/internal/mirror/progress"
-	"gregor/broker/peers"
 )
 
 // ShareProgress is how far a share group has come.

@@ -7,7 +7,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kerr"
 
-	"gregor/broker/peers"
+	"gregor/broker/internal/core/peers"
 	"gregor/internal/protocol"
 )
 
@@ -19,7 +19,7 @@ func (c *Client) IsGregor(ctx context.Context) (bool, error) {
 	if err != nil {
 		return false, err
 	}
-	_, err = conn.Version(new(peers.QuestionRequest))
+	_, err = conn.Version(new(protocol.QuestionRequest))
 	return err == nil, nil
 }
 
@@ -36,7 +36,7 @@ func askBroker[In, Out any](
 	if err != nil {
 		return out, err
 	}
-	resp, err := request[*peers.QuestionResponse](ctx, c, broker, &peers.QuestionRequest{Name: string(q), Body: body}, 0)
+	resp, err := request[*protocol.QuestionResponse](ctx, c, broker, &protocol.QuestionRequest{Name: string(q), Body: body}, 0)
 	switch {
 	case err != nil:
 		return out, err

@@ -8,7 +8,8 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"gregor/broker/controller"
+	"gregor/broker/internal/core/controller"
+	"gregor/internal/config/systemtopic"
 )
 
 const (
@@ -72,7 +73,7 @@ func (c *Client) HidesAny(ctx context.Context, names []string) (bool, error) {
 }
 
 func copyable(name string) bool {
-	return controller.CheckName(name) == nil && !controller.IsInternal(name)
+	return controller.CheckName(name) == nil && !systemtopic.IsInternal(name)
 }
 
 // Deleted returns those of the topics that every broker of the source calls unknown. One broker may be out of date, and

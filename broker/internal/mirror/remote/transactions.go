@@ -7,7 +7,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"gregor/broker/peers"
+	"gregor/broker/internal/core/peers"
 )
 
 const prepareCommit = "PrepareCommit"

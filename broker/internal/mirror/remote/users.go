@@ -7,8 +7,8 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"gregor/broker/peers"
-	"gregor/broker/quota"
+	"gregor/broker/internal/core/peers"
+	"gregor/internal/limits/quota"
 )
 
 // Users returns the names of the source's SCRAM users.

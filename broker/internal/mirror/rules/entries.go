@@ -7,7 +7,7 @@ import (
 	"maps"
 	"slices"
 
-	"gregor/broker/quota"
+	"gregor/internal/limits/quota"
 )
 
 // EntryPlan makes named values here, such as quotas or credentials, follow those of the source.

@@ -7,9 +7,9 @@ import (
 	"strconv"
 	"strings"
 
-	"gregor/broker/config"
 	"gregor/broker/internal/controlplane/topics"
-	"gregor/broker/internal/core/setting"
+	"gregor/internal/config"
+	"gregor/internal/config/setting"
 	"gregor/internal/protocol/topickey"
 	"gregor/log/batch"
 )

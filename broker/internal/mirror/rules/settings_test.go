@@ -7,7 +7,7 @@ import (
 	"strings"
 	"testing"
 
-	"gregor/broker/config"
+	"gregor/internal/config"
 	"gregor/internal/protocol/topickey"
 )
 

@@ -4,8 +4,8 @@ import (
 	"fmt"
 
 	"gregor/broker/internal/mirror/link"
-	"gregor/internal/logapi/mirrorlog"
 	"gregor/internal/protocol/mirrorapi"
+	"gregor/log/mirrorlog"
 )
 
 // Next returns a topic in another state, and false if it is there already or cannot go there.

@@ -10,12 +10,12 @@ import (
 	"strings"
 	"time"
 
-	"gregor/broker/adopt"
-	"gregor/broker/config"
-	"gregor/broker/controller"
+	"gregor/broker/internal/core/controller"
 	"gregor/broker/internal/offline"
+	"gregor/broker/internal/offline/adopt"
 	"gregor/broker/internal/storage/metadatadir"
-	"gregor/broker/meta"
+	"gregor/internal/config"
+	"gregor/internal/meta"
 )
 
 // planAdoption looks at data directories that have no metadata yet. The plan is nil when there is nothing to take over.

@@ -10,13 +10,13 @@ import (
 	"strconv"
 	"time"
 
-	"gregor/broker/adopt"
-	"gregor/broker/config"
-	"gregor/broker/controller"
+	"gregor/broker/internal/core/controller"
+	"gregor/broker/internal/offline/adopt"
 	"gregor/broker/internal/storage/handover"
 	"gregor/broker/internal/storage/metadatadir"
-	"gregor/broker/kraft"
-	"gregor/broker/meta"
+	"gregor/internal/config"
+	"gregor/internal/meta"
+	"gregor/internal/meta/kraft"
 	"gregor/log/vfs"
 )
 

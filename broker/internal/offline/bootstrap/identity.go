@@ -7,7 +7,7 @@ import (
 
 	"gregor/broker/internal/quorum/store"
 	"gregor/broker/internal/storage/metadatadir"
-	"gregor/broker/meta"
+	"gregor/internal/meta"
 	"gregor/log/logdir"
 )
 

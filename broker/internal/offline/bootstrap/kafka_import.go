@@ -7,12 +7,12 @@ import (
 	"io"
 	"time"
 
-	"gregor/broker/adopt"
-	"gregor/broker/config"
-	"gregor/broker/controller"
+	"gregor/broker/internal/core/controller"
 	"gregor/broker/internal/offline"
+	"gregor/broker/internal/offline/adopt"
 	"gregor/broker/internal/storage/metadatadir"
-	"gregor/broker/meta"
+	"gregor/internal/config"
+	"gregor/internal/meta"
 	"gregor/log/logdir"
 	"gregor/log/vfs"
 )

@@ -5,11 +5,11 @@ import (
 	"slices"
 	"sync/atomic"
 
-	"gregor/broker/config"
-	"gregor/broker/controller"
+	"gregor/broker/internal/core/controller"
 	"gregor/broker/internal/replication/lostend"
 	"gregor/broker/internal/replication/replica"
 	"gregor/broker/internal/server/dynconfig"
+	"gregor/internal/config"
 	"gregor/log"
 	"gregor/log/logdir"
 )

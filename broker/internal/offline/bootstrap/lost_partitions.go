@@ -13,9 +13,9 @@ import (
 	"gregor/broker/internal/core/decision"
 	"gregor/broker/internal/core/metatree"
 	"gregor/broker/internal/core/prose"
-	"gregor/broker/meta"
-	"gregor/internal/files/atomicfile"
+	"gregor/internal/meta"
 	"gregor/internal/problem"
+	"gregor/log/atomicfile"
 	"gregor/log/logdir"
 	"gregor/log/vfs"
 )

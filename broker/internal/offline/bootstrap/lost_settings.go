@@ -8,10 +8,10 @@ import (
 	"path/filepath"
 	"slices"
 
-	"gregor/broker/adopt"
 	"gregor/broker/internal/core/decision"
+	"gregor/broker/internal/offline/adopt"
 	"gregor/broker/internal/storage/metadatadir"
-	"gregor/broker/meta"
+	"gregor/internal/meta"
 	"gregor/internal/problem"
 	"gregor/internal/problem/advice"
 	"gregor/log/vfs"

@@ -7,11 +7,11 @@ import (
 	"os"
 	"path/filepath"
 
-	"gregor/broker/controller"
+	"gregor/broker/internal/core/controller"
 	"gregor/broker/internal/integrity/setaside"
 	"gregor/broker/internal/storage/handover"
 	"gregor/broker/internal/storage/metadatadir"
-	"gregor/broker/meta"
+	"gregor/internal/meta"
 )
 
 // singleRuns is what a node of a cluster has left from running as a single broker.

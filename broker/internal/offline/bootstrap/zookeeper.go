@@ -7,12 +7,12 @@ import (
 	"io/fs"
 	"os"
 
-	"gregor/broker/controller"
 	"gregor/broker/internal/controlplane/zookeeper"
+	"gregor/broker/internal/controlplane/zookeeper/zk"
+	"gregor/broker/internal/core/controller"
 	"gregor/broker/internal/core/metatree"
 	"gregor/broker/internal/storage/metadatadir"
-	"gregor/broker/meta"
-	"gregor/broker/meta/zk"
+	"gregor/internal/meta"
 	"gregor/log/logdir"
 )
 

@@ -10,8 +10,8 @@ import (
 
 	"gregor/broker/internal/tiered/layout"
 	"gregor/broker/internal/tiered/objectstore"
-	"gregor/internal/files/atomicfile"
 	"gregor/log"
+	"gregor/log/atomicfile"
 	"gregor/log/batch"
 	"gregor/log/vfs"
 )

@@ -12,10 +12,10 @@ import (
 	"testing"
 	"time"
 
-	"gregor/broker/config"
-	"gregor/broker/controller"
+	"gregor/broker/internal/core/controller"
 	"gregor/broker/internal/security/sasl/scram"
-	"gregor/broker/meta"
+	"gregor/internal/config"
+	"gregor/internal/meta"
 	"gregor/internal/testkit/certtest"
 	"gregor/log/logdir"
 )

@@ -5,8 +5,8 @@ import (
 	"maps"
 	"slices"
 
-	"gregor/broker/config"
 	"gregor/broker/internal/security/tlsconfig"
+	"gregor/internal/config"
 )
 
 // checkConsole describes gregor.http.listener and gregor.registry.listener. stores is nil if they could not be read.

@@ -8,7 +8,7 @@ import (
 	"slices"
 	"strings"
 
-	"gregor/broker/config"
+	"gregor/internal/config"
 )
 
 // checkSecretFiles warns of files with secrets that every user of the machine can read. A group may have them, as the

@@ -9,10 +9,10 @@ import (
 	"slices"
 	"strings"
 
-	"gregor/broker/config"
 	"gregor/broker/internal/security/sasl"
 	"gregor/broker/internal/security/sasl/scram"
 	"gregor/broker/internal/security/tlsconfig"
+	"gregor/internal/config"
 )
 
 func (c *checker) checkListeners(ctx context.Context) {

@@ -6,12 +6,12 @@ import (
 	"io/fs"
 	"log/slog"
 
-	"gregor/broker/config"
 	"gregor/broker/internal/controlplane/clustersettings"
 	"gregor/broker/internal/security/protection"
 	"gregor/broker/internal/server/dynconfig"
 	"gregor/broker/internal/storage/metadatadir"
-	"gregor/broker/meta"
+	"gregor/internal/config"
+	"gregor/internal/meta"
 	"gregor/log/logdir"
 	"gregor/log/vfs"
 )

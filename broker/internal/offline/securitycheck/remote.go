@@ -8,11 +8,11 @@ import (
 	"net/url"
 	"time"
 
-	"gregor/broker/config"
-	"gregor/broker/internal/core/setting"
 	"gregor/broker/internal/tiered/bucket"
 	"gregor/broker/internal/tiered/objectstore"
 	"gregor/broker/internal/tiered/owner"
+	"gregor/internal/config"
+	"gregor/internal/config/setting"
 )
 
 // checkRemoteStore tries the store of tiered storage. Only an outage that is known to pass is a mere warning.

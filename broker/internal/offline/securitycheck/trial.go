@@ -10,10 +10,10 @@ import (
 
 	saslclient "github.com/twmb/franz-go/pkg/sasl"
 
-	"gregor/broker/config"
+	"gregor/broker/internal/core/peers"
 	"gregor/broker/internal/security/sasl"
 	"gregor/broker/internal/security/sasl/scram"
-	"gregor/broker/peers"
+	"gregor/internal/config"
 	"gregor/internal/login/clientauth"
 )
 

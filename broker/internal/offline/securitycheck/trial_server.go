@@ -10,14 +10,14 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"gregor/broker/config"
 	"gregor/broker/internal/core/api"
+	"gregor/broker/internal/core/peers"
 	"gregor/broker/internal/security/audit"
 	"gregor/broker/internal/security/authn"
 	"gregor/broker/internal/security/sasl"
-	"gregor/broker/meta"
-	"gregor/broker/peers"
-	"gregor/broker/quota"
+	"gregor/internal/config"
+	"gregor/internal/limits/quota"
+	"gregor/internal/meta"
 	"gregor/wire"
 )
 

@@ -5,9 +5,9 @@ import (
 	"crypto/x509"
 	"net"
 
-	"gregor/broker/config"
 	"gregor/broker/internal/security/sasl"
 	"gregor/broker/internal/security/tlsconfig"
+	"gregor/internal/config"
 	"gregor/internal/login/tlssettings"
 )
 

@@ -10,7 +10,7 @@ import (
 	"gregor/broker/internal/core/decision"
 	"gregor/broker/internal/quorum/store"
 	"gregor/broker/internal/storage/metadatadir"
-	"gregor/broker/meta"
+	"gregor/internal/meta"
 )
 
 const withoutSettings = "the topics are found again from their directories and keep all records, " +

@@ -11,12 +11,12 @@ import (
 	"slices"
 	"strings"
 
-	"gregor/broker/adopt"
-	"gregor/broker/config"
 	"gregor/broker/internal/core/decision"
 	"gregor/broker/internal/core/relay"
 	"gregor/broker/internal/integrity/setaside"
+	"gregor/broker/internal/offline/adopt"
 	"gregor/broker/internal/storage/metadatadir"
+	"gregor/internal/config"
 	"gregor/internal/protocol"
 	"gregor/log/vfs"
 )

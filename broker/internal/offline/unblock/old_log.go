@@ -11,8 +11,8 @@ import (
 	"gregor/broker/internal/core/decision"
 	"gregor/broker/internal/integrity/setaside"
 	"gregor/broker/internal/storage/metadatadir"
-	"gregor/internal/files/atomicfile"
 	"gregor/log"
+	"gregor/log/atomicfile"
 	"gregor/log/logdir"
 	"gregor/log/vfs"
 )

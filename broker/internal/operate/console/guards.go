@@ -7,8 +7,8 @@ import (
 	"slices"
 	"strings"
 
-	"gregor/broker/config"
 	"gregor/broker/internal/operate/console/web"
+	"gregor/internal/config"
 )
 
 // contentPolicy lets a page load only this host's own files, so that a record that slips into it as HTML does nothing.

@@ -8,9 +8,9 @@ import (
 	"strconv"
 	"strings"
 
-	"gregor/broker/config"
 	"gregor/broker/internal/core/relay"
 	"gregor/broker/internal/operate/console/web"
+	"gregor/internal/config"
 	"gregor/internal/protocol/registryapi"
 )
 

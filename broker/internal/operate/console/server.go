@@ -13,7 +13,6 @@ import (
 	"sync"
 	"time"
 
-	"gregor/broker/config"
 	"gregor/broker/internal/core/network"
 	"gregor/broker/internal/core/relay"
 	"gregor/broker/internal/operate/console/login"
@@ -22,6 +21,7 @@ import (
 	"gregor/broker/internal/security/audit"
 	"gregor/broker/internal/security/sasl/scram"
 	"gregor/broker/internal/security/tlsconfig"
+	"gregor/internal/config"
 	"gregor/internal/invariants"
 	"gregor/internal/limits/budget"
 	"gregor/internal/problem/advice"

@@ -3,7 +3,7 @@ package console
 import (
 	"context"
 
-	"gregor/broker/config"
+	"gregor/internal/config"
 )
 
 // Set holds the HTTP listeners of a broker. Each is nil while it is off.

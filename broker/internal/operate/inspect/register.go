@@ -4,7 +4,6 @@ import (
 	"sync/atomic"
 	"time"
 
-	"gregor/broker/config"
 	"gregor/broker/internal/coordinator/groupcoord"
 	"gregor/broker/internal/coordinator/txncoord"
 	"gregor/broker/internal/core/cluster"
@@ -32,8 +31,9 @@ import (
 	"gregor/broker/internal/storage/keyindex"
 	"gregor/broker/internal/storage/maintenance"
 	"gregor/broker/internal/tiered/remotelog"
-	"gregor/broker/quota"
 	"gregor/internal/admin/declared"
+	"gregor/internal/config"
+	"gregor/internal/limits/quota"
 	"gregor/internal/problem"
 	"gregor/log/logdir"
 	"gregor/log/vfs"

@@ -9,15 +9,15 @@ import (
 	"gregor/broker/internal/operate/inspect/brokerview"
 	"gregor/broker/internal/testkit/brokertest"
 	"gregor/broker/internal/testkit/kafkatest"
-	"gregor/broker/peers"
 	"gregor/internal/problem"
+	"gregor/internal/protocol"
 	"gregor/internal/testkit/waittest"
 )
 
 func clusterProblems(c *kafkatest.Client, scope problem.Scope) (problems problem.List) {
 	body, err := json.Marshal(scope)
 	brokertest.Must(c.T, err)
-	resp := kafkatest.Do[*peers.QuestionResponse](c, 0, &peers.QuestionRequest{Name: "brokers.health", Body: body})
+	resp := kafkatest.Do[*protocol.QuestionResponse](c, 0, &protocol.QuestionRequest{Name: "brokers.health", Body: body})
 	brokertest.Must(c.T, json.Unmarshal(resp.Body, &problems))
 	return problems
 }

@@ -6,10 +6,10 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"gregor/broker/config"
 	"gregor/broker/internal/testkit/brokertest"
 	"gregor/broker/internal/testkit/kafkatest"
 	"gregor/broker/internal/testkit/webtest"
+	"gregor/internal/config"
 )
 
 func TestAnonymousConsoleHasTheRightsOfTheKafkaPort(t *testing.T) {

@@ -22,7 +22,7 @@ import (
 	"gregor/broker/internal/server/listeners"
 	"gregor/broker/internal/testkit/brokertest"
 	"gregor/broker/internal/testkit/webtest"
-	"gregor/broker/quota"
+	"gregor/internal/limits/quota"
 	"gregor/internal/testkit/waittest"
 )
 

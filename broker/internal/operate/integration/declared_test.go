@@ -19,7 +19,7 @@ import (
 	"gregor/broker/internal/operate/inspect/accessview"
 	"gregor/broker/internal/operate/startstate"
 	"gregor/broker/internal/testkit/brokertest"
-	"gregor/broker/meta"
+	"gregor/internal/meta"
 	"gregor/internal/problem"
 	"gregor/internal/protocol"
 	"gregor/internal/testkit/waittest"

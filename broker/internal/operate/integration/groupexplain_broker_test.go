@@ -16,7 +16,6 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"gregor/broker"
-	"gregor/broker/config"
 	"gregor/broker/internal/core/api"
 	"gregor/broker/internal/core/kafkaerr"
 	"gregor/broker/internal/core/relay"
@@ -25,7 +24,7 @@ import (
 	"gregor/broker/internal/replication/replica"
 	"gregor/broker/internal/testkit/brokertest"
 	"gregor/broker/internal/testkit/kafkatest"
-	"gregor/broker/peers"
+	"gregor/internal/config"
 	"gregor/internal/protocol"
 	"gregor/internal/testkit/waittest"
 )
@@ -194,7 +193,7 @@ func TestTransactionsAndTrouble(t *testing.T) {
 		return err == nil && verdicts == "aborted=idle committed=gone held=held_back idle=idle stuck=stuck "
 	})
 
-	resp := kafkatest.Do[*peers.QuestionResponse](c, 0, &peers.QuestionRequest{
+	resp := kafkatest.Do[*protocol.QuestionResponse](c, 0, &protocol.QuestionRequest{
 		Name: string(protocol.ExplainGroup), Body: []byte(`{"name":"stuck"}`),
 	})
 	var e groupexplain.Explanation

@@ -6,9 +6,9 @@ import (
 	"gregor/broker"
 	"gregor/broker/internal/testkit/brokertest"
 	"gregor/broker/internal/testkit/kafkatest"
-	"gregor/internal/logapi/tierlog"
 	"gregor/internal/testkit/waittest"
 	"gregor/log/batch"
+	"gregor/log/tierlog"
 )
 
 func TestReplicaLag(t *testing.T) {

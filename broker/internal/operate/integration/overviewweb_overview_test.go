@@ -21,7 +21,7 @@ import (
 	"gregor/broker/internal/testkit/brokertest"
 	"gregor/broker/internal/testkit/kafkatest"
 	"gregor/broker/internal/testkit/webtest"
-	"gregor/broker/meta"
+	"gregor/internal/meta"
 	"gregor/internal/problem"
 	"gregor/internal/testkit/waittest"
 	"gregor/log/vfs"

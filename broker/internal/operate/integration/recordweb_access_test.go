@@ -15,7 +15,7 @@ import (
 	"gregor/broker/internal/testkit/brokertest"
 	"gregor/broker/internal/testkit/kafkatest"
 	"gregor/broker/internal/testkit/webtest"
-	"gregor/broker/quota"
+	"gregor/internal/limits/quota"
 	"gregor/internal/protocol"
 )
 

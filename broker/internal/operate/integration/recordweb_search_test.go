@@ -13,7 +13,7 @@ import (
 	"gregor/broker/internal/operate/inspect/recordview"
 	"gregor/broker/internal/testkit/brokertest"
 	"gregor/broker/internal/testkit/kafkatest"
-	"gregor/broker/quota"
+	"gregor/internal/limits/quota"
 	"gregor/internal/protocol"
 	"gregor/log/batch"
 )

@@ -15,10 +15,10 @@ import (
 	"gregor/broker/internal/core/relay"
 	"gregor/broker/internal/operate/console/web"
 	"gregor/broker/internal/operate/inspect/txnview"
+	"gregor/broker/internal/server/twophase"
 	"gregor/broker/internal/testkit/brokertest"
 	"gregor/broker/internal/testkit/kafkatest"
 	"gregor/broker/internal/testkit/webtest"
-	"gregor/broker/twophase"
 	"gregor/internal/testkit/waittest"
 	"gregor/log/batch"
 )

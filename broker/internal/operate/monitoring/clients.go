@@ -6,9 +6,9 @@ import (
 	"strings"
 	"time"
 
-	"gregor/broker/controller"
+	"gregor/broker/internal/core/controller"
 	"gregor/broker/internal/records/conversion"
-	"gregor/broker/telemetry"
+	"gregor/broker/internal/server/clientmetrics/telemetry"
 )
 
 func writeConversions(p *page, clients []conversion.Stats) {

@@ -1,7 +1,7 @@
 package monitoring
 
 import (
-	"gregor/internal/logapi/diskturn"
+	"gregor/log/diskturn"
 	"gregor/log/logdir"
 )
 

@@ -1,8 +1,8 @@
 package monitoring
 
 import (
-	"gregor/broker/config"
 	"gregor/broker/internal/server/listeners"
+	"gregor/internal/config"
 )
 
 func writeListeners(p *page, all []listeners.Stats) {

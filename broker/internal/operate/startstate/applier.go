@@ -13,15 +13,15 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kerr"
 
-	"gregor/broker/config"
 	"gregor/broker/internal/core/cluster"
 	"gregor/broker/internal/core/filewatch"
 	"gregor/broker/internal/core/jobs"
 	"gregor/broker/internal/core/relay"
-	"gregor/broker/internal/core/setting"
-	"gregor/broker/meta"
 	"gregor/internal/admin"
 	"gregor/internal/admin/declared"
+	"gregor/internal/config"
+	"gregor/internal/config/setting"
+	"gregor/internal/meta"
 	"gregor/internal/problem"
 	"gregor/internal/problem/advice"
 )

@@ -13,8 +13,8 @@ import (
 	"slices"
 
 	"gregor/broker/internal/core/metatree"
-	"gregor/broker/meta"
 	"gregor/internal/admin/declared"
+	"gregor/internal/meta"
 )
 
 const (

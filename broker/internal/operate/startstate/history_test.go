@@ -6,8 +6,8 @@ import (
 	"testing"
 
 	"gregor/broker/internal/core/metatree"
-	"gregor/broker/meta"
 	"gregor/internal/admin/declared"
+	"gregor/internal/meta"
 )
 
 func must(t *testing.T, err error) {

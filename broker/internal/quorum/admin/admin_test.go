@@ -17,7 +17,7 @@ import (
 	"gregor/broker/internal/core/cluster"
 	"gregor/broker/internal/quorum/roster"
 	"gregor/broker/internal/quorum/rpc"
-	"gregor/broker/meta"
+	"gregor/internal/meta"
 	"gregor/wire"
 )
 

@@ -12,8 +12,8 @@ import (
 
 	"gregor/broker/internal/quorum/rpc"
 	"gregor/broker/internal/quorum/state"
-	"gregor/broker/meta"
-	"gregor/broker/metamove"
+	"gregor/broker/internal/storage/metamove"
+	"gregor/internal/meta"
 )
 
 func TestMain(m *testing.M) { goleak.VerifyTestMain(m) }

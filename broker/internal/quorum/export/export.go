@@ -11,9 +11,9 @@ import (
 
 	"gregor/broker/internal/quorum/rpc"
 	"gregor/broker/internal/storage/metadatadir"
-	"gregor/broker/meta"
-	"gregor/broker/metamove"
+	"gregor/broker/internal/storage/metamove"
 	"gregor/internal/limits/backoff"
+	"gregor/internal/meta"
 )
 
 // GenerationPath holds the generation of the cluster's last quorum that was exported. It moves with the tree, so that

@@ -7,8 +7,8 @@ import (
 	"testing"
 
 	"gregor/broker/internal/quorum/rpc"
-	"gregor/broker/meta"
-	"gregor/broker/metamove"
+	"gregor/broker/internal/storage/metamove"
+	"gregor/internal/meta"
 )
 
 func expect(t *testing.T, r Result, needed int, candidates ...int32) {

@@ -6,7 +6,7 @@ import (
 	"fmt"
 	"testing"
 
-	"gregor/broker/meta"
+	"gregor/internal/meta"
 	"gregor/internal/testkit/shorttest"
 )
 

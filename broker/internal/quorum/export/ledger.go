@@ -11,8 +11,8 @@ import (
 
 	"gregor/broker/internal/core/metatree"
 	"gregor/broker/internal/quorum/rpc"
-	"gregor/broker/meta"
-	"gregor/broker/metamove"
+	"gregor/broker/internal/storage/metamove"
+	"gregor/internal/meta"
 )
 
 const (

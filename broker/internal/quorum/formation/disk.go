@@ -12,13 +12,13 @@ import (
 	"strconv"
 	"strings"
 
-	"gregor/broker/controller"
+	"gregor/broker/internal/core/controller"
 	"gregor/broker/internal/core/metatree"
 	"gregor/broker/internal/quorum/export"
 	"gregor/broker/internal/quorum/state"
 	"gregor/broker/internal/storage/metadatadir"
-	"gregor/broker/meta"
-	"gregor/broker/metamove"
+	"gregor/broker/internal/storage/metamove"
+	"gregor/internal/meta"
 	"gregor/log/logdir"
 )
 

@@ -8,7 +8,7 @@ import (
 	"sync/atomic"
 	"time"
 
-	"gregor/broker/controller"
+	"gregor/broker/internal/core/controller"
 	"gregor/broker/internal/core/loglimit"
 	"gregor/broker/internal/core/metatree"
 	"gregor/broker/internal/quorum/node"
@@ -16,8 +16,8 @@ import (
 	"gregor/broker/internal/quorum/roster"
 	"gregor/broker/internal/quorum/rpc"
 	"gregor/broker/internal/quorum/store"
-	"gregor/broker/meta"
 	"gregor/internal/limits/backoff"
+	"gregor/internal/meta"
 )
 
 const (

@@ -8,7 +8,7 @@ import (
 	"gregor/broker/internal/quorum/node"
 	"gregor/broker/internal/quorum/rpc"
 	"gregor/broker/internal/quorum/store"
-	"gregor/broker/meta"
+	"gregor/internal/meta"
 )
 
 // inspect reads what this node's directories say about it.

@@ -6,7 +6,7 @@ import (
 	"time"
 
 	"gregor/broker/internal/core/metanode"
-	"gregor/broker/meta"
+	"gregor/internal/meta"
 	"gregor/internal/testkit/waittest"
 )
 

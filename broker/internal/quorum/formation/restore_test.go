@@ -16,7 +16,7 @@ import (
 	"gregor/broker/internal/quorum/quorumtest"
 	"gregor/broker/internal/quorum/recovery"
 	"gregor/broker/internal/quorum/store"
-	"gregor/broker/meta"
+	"gregor/internal/meta"
 	"gregor/internal/testkit/seedtest"
 )
 

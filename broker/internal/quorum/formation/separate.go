@@ -9,8 +9,8 @@ import (
 	"gregor/broker/internal/quorum/node"
 	"gregor/broker/internal/quorum/route"
 	"gregor/broker/internal/quorum/rpc"
-	"gregor/broker/meta"
 	"gregor/internal/limits/backoff"
+	"gregor/internal/meta"
 )
 
 // The copy of a whole cluster has the identity of its original, and metadata that leads there. Its nodes call only

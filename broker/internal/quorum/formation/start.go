@@ -15,8 +15,8 @@ import (
 	"gregor/broker/internal/quorum/route"
 	"gregor/broker/internal/quorum/rpc"
 	"gregor/broker/internal/quorum/store"
-	"gregor/broker/meta"
 	"gregor/internal/limits/backoff"
+	"gregor/internal/meta"
 	"gregor/log/vfs"
 )
 

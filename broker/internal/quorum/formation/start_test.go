@@ -7,14 +7,14 @@ import (
 	"testing"
 	"time"
 
-	"gregor/broker/controller"
+	"gregor/broker/internal/core/controller"
 	"gregor/broker/internal/core/metatree"
 	"gregor/broker/internal/quorum/quorumtest"
 	"gregor/broker/internal/quorum/roster"
 	"gregor/broker/internal/quorum/rpc"
 	"gregor/broker/internal/quorum/store"
-	"gregor/broker/meta"
-	"gregor/broker/metamove"
+	"gregor/broker/internal/storage/metamove"
+	"gregor/internal/meta"
 	"gregor/internal/testkit/waittest"
 	"gregor/log/logdir"
 )

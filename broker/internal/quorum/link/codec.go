@@ -7,8 +7,8 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kbin"
 
+	"gregor/broker/internal/core/peers"
 	"gregor/broker/internal/quorum/rpc"
-	"gregor/broker/peers"
 )
 
 const (

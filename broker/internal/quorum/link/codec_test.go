@@ -8,8 +8,8 @@ import (
 	"strings"
 	"testing"
 
+	"gregor/broker/internal/core/peers"
 	"gregor/broker/internal/quorum/rpc"
-	"gregor/broker/peers"
 )
 
 func sampleMessage() rpc.Message {

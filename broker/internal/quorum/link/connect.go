@@ -9,9 +9,9 @@ import (
 	"strconv"
 	"time"
 
+	"gregor/broker/internal/core/peers"
 	"gregor/broker/internal/quorum/rpc"
-	"gregor/broker/meta"
-	"gregor/broker/peers"
+	"gregor/internal/meta"
 	"gregor/internal/sockerr"
 )
 

@@ -11,8 +11,8 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"gregor/broker/config"
 	"gregor/broker/internal/core/api"
+	"gregor/broker/internal/core/peers"
 	"gregor/broker/internal/quorum/rpc"
 	"gregor/broker/internal/security/acl/authorizer"
 	"gregor/broker/internal/security/audit"
@@ -20,9 +20,9 @@ import (
 	"gregor/broker/internal/security/protection"
 	"gregor/broker/internal/server/dynconfig"
 	"gregor/broker/internal/server/listeners"
-	"gregor/broker/meta"
-	"gregor/broker/peers"
-	"gregor/broker/quota"
+	"gregor/internal/config"
+	"gregor/internal/limits/quota"
+	"gregor/internal/meta"
 	"gregor/wire"
 )
 

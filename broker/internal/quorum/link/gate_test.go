@@ -9,7 +9,6 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"gregor/broker/config"
 	"gregor/broker/internal/core/metatree"
 	"gregor/broker/internal/quorum/rpc"
 	"gregor/broker/internal/security/acl"
@@ -17,7 +16,8 @@ import (
 	"gregor/broker/internal/security/acl/authorizer"
 	"gregor/broker/internal/security/protection"
 	"gregor/broker/internal/security/sasl/scram"
-	"gregor/broker/meta"
+	"gregor/internal/config"
+	"gregor/internal/meta"
 	"gregor/internal/testkit/certtest"
 	"gregor/internal/testkit/waittest"
 )

@@ -11,8 +11,8 @@ import (
 	"time"
 
 	"gregor/broker/internal/core/dialing"
+	"gregor/broker/internal/core/peers"
 	"gregor/broker/internal/quorum/rpc"
-	"gregor/broker/peers"
 )
 
 const (

@@ -12,8 +12,8 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"gregor/broker/internal/core/api"
+	"gregor/broker/internal/core/peers"
 	"gregor/broker/internal/quorum/rpc"
-	"gregor/broker/peers"
 	"gregor/internal/testkit/waittest"
 	"gregor/wire"
 )

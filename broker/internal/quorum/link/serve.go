@@ -7,8 +7,8 @@ import (
 	"time"
 
 	"gregor/broker/internal/core/api"
+	"gregor/broker/internal/core/peers"
 	"gregor/broker/internal/quorum/rpc"
-	"gregor/broker/peers"
 	"gregor/wire"
 )
 

@@ -5,9 +5,9 @@ import (
 	"fmt"
 
 	"gregor/broker/internal/core/metatree"
-	"gregor/broker/internal/core/setting"
 	"gregor/broker/internal/security/sasl/scram"
-	"gregor/broker/meta"
+	"gregor/internal/config/setting"
+	"gregor/internal/meta"
 )
 
 // loadUsers lets the users of the local metadata log in, and the node's own login at the others. That one is all that

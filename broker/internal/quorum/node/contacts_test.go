@@ -5,7 +5,7 @@ import (
 
 	"gregor/broker/internal/quorum/quorumtest"
 	"gregor/broker/internal/quorum/rpc"
-	"gregor/broker/meta"
+	"gregor/internal/meta"
 )
 
 func TestLeaderThatLosesLargeMessagesIsReplaced(t *testing.T) {

@@ -14,7 +14,7 @@ import (
 	"gregor/broker/internal/quorum/node"
 	"gregor/broker/internal/quorum/quorumtest"
 	"gregor/broker/internal/quorum/state"
-	"gregor/broker/meta"
+	"gregor/internal/meta"
 	"gregor/internal/testkit/waittest"
 )
 

@@ -19,7 +19,7 @@ import (
 
 	"gregor/broker/internal/quorum/node"
 	"gregor/broker/internal/quorum/quorumtest"
-	"gregor/broker/meta"
+	"gregor/internal/meta"
 	"gregor/internal/testkit/seedtest"
 	"gregor/internal/testkit/waittest"
 )

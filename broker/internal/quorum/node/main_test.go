@@ -11,7 +11,7 @@ import (
 
 	"gregor/broker/internal/quorum/node"
 	"gregor/broker/internal/quorum/quorumtest"
-	"gregor/broker/meta"
+	"gregor/internal/meta"
 	"gregor/internal/testkit/waittest"
 )
 

@@ -18,8 +18,8 @@ import (
 	"gregor/broker/internal/quorum/state"
 	"gregor/broker/internal/quorum/store"
 	"gregor/broker/internal/quorum/transport"
-	"gregor/broker/meta"
 	"gregor/internal/invariants"
+	"gregor/internal/meta"
 )
 
 const (

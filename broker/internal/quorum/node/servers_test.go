@@ -16,7 +16,7 @@ import (
 	"gregor/broker/internal/quorum/quorumtest"
 	"gregor/broker/internal/quorum/rpc"
 	"gregor/broker/internal/quorum/state"
-	"gregor/broker/meta"
+	"gregor/internal/meta"
 	"gregor/internal/testkit/seedtest"
 )
 

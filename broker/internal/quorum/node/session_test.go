@@ -12,7 +12,7 @@ import (
 	"gregor/broker/internal/quorum/node"
 	"gregor/broker/internal/quorum/quorumtest"
 	"gregor/broker/internal/quorum/rpc"
-	"gregor/broker/meta"
+	"gregor/internal/meta"
 	"gregor/internal/testkit/waittest"
 )
 

@@ -8,7 +8,7 @@ import (
 
 	"gregor/broker/internal/core/metatree"
 	"gregor/broker/internal/quorum/state"
-	"gregor/broker/meta"
+	"gregor/internal/meta"
 )
 
 var _ metatree.Tree = (*Node)(nil)

@@ -13,8 +13,8 @@ import (
 	"gregor/broker/internal/quorum/node"
 	"gregor/broker/internal/quorum/quorumtest"
 	"gregor/broker/internal/quorum/rpc"
-	"gregor/broker/meta"
-	"gregor/broker/meta/treetest"
+	"gregor/internal/meta"
+	"gregor/internal/meta/treetest"
 )
 
 // patient keeps a node on the real clock from depending on the speed of the machine.

@@ -7,11 +7,11 @@ import (
 	"math"
 	"slices"
 
-	"gregor/broker/controller"
+	"gregor/broker/internal/core/controller"
 	"gregor/broker/internal/quorum/rpc"
 	"gregor/broker/internal/quorum/state"
 	"gregor/broker/internal/quorum/store"
-	"gregor/broker/meta"
+	"gregor/internal/meta"
 	"gregor/log/logdir"
 	"gregor/log/vfs"
 )

@@ -11,11 +11,11 @@ import (
 
 	"github.com/hashicorp/raft"
 
-	"gregor/broker/controller"
+	"gregor/broker/internal/core/controller"
 	"gregor/broker/internal/quorum/rpc"
 	"gregor/broker/internal/quorum/state"
 	"gregor/broker/internal/quorum/store"
-	"gregor/broker/meta"
+	"gregor/internal/meta"
 	"gregor/log/vfs"
 )
 

@@ -10,13 +10,13 @@ import (
 	"slices"
 	"strings"
 
-	"gregor/broker/controller"
+	"gregor/broker/internal/core/controller"
 	"gregor/broker/internal/integrity/setaside"
 	"gregor/broker/internal/quorum/rpc"
 	"gregor/broker/internal/quorum/state"
 	"gregor/broker/internal/quorum/store"
 	"gregor/broker/internal/storage/metadatadir"
-	"gregor/broker/meta"
+	"gregor/internal/meta"
 	"gregor/log/logdir"
 )
 

@@ -6,7 +6,7 @@ import (
 
 	"gregor/broker/internal/core/metanode"
 	"gregor/broker/internal/quorum/rpc"
-	"gregor/broker/meta"
+	"gregor/internal/meta"
 )
 
 // steadyAfter is how long the voters and a nonvoter must have kept up before a vote moves for the sake of racks.

@@ -9,7 +9,7 @@ import (
 
 	"gregor/broker/internal/core/metanode"
 	"gregor/broker/internal/core/metatree"
-	"gregor/broker/meta"
+	"gregor/internal/meta"
 )
 
 const (

@@ -8,7 +8,7 @@ import (
 	"slices"
 	"sync"
 
-	"gregor/broker/meta"
+	"gregor/internal/meta"
 )
 
 // listenersPath has a JSON object with the name of the listener at each member's address. The leader writes it.

@@ -5,7 +5,7 @@ import (
 	"testing"
 
 	"gregor/broker/internal/core/metatree"
-	"gregor/broker/meta"
+	"gregor/internal/meta"
 )
 
 func TestListeners(t *testing.T) {

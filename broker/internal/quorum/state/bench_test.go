@@ -5,7 +5,7 @@ import (
 	"runtime"
 	"testing"
 
-	"gregor/broker/meta"
+	"gregor/internal/meta"
 )
 
 // withTopics returns a machine with topics of one partition each, which is the shape with the most nodes: five each.

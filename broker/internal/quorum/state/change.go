@@ -5,7 +5,7 @@ import (
 	"strconv"
 	"strings"
 
-	"gregor/broker/meta"
+	"gregor/internal/meta"
 )
 
 // change is the next tree while it is being built. It has no effect until the Machine publishes it.

@@ -5,7 +5,7 @@ import (
 	"fmt"
 
 	"gregor/broker/internal/quorum/rpc"
-	"gregor/broker/meta"
+	"gregor/internal/meta"
 )
 
 // MaxEntry is the size of the largest entry. It has room for every change that ZooKeeper accepts by default.

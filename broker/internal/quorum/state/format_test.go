@@ -6,7 +6,7 @@ import (
 	"testing"
 
 	"gregor/broker/internal/quorum/rpc"
-	"gregor/broker/meta"
+	"gregor/internal/meta"
 )
 
 // These bytes are on people's disks. If this test fails, fix the code; a new format needs a new number.

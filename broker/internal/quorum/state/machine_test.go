@@ -13,7 +13,7 @@ import (
 	"unsafe"
 
 	"gregor/broker/internal/quorum/rpc"
-	"gregor/broker/meta"
+	"gregor/internal/meta"
 )
 
 func multi(t testing.TB, session, seq, floor uint64, ops ...meta.Op) []byte {

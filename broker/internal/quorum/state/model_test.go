@@ -11,8 +11,8 @@ import (
 	"testing"
 
 	"gregor/broker/internal/quorum/rpc"
-	"gregor/broker/meta"
-	"gregor/broker/meta/treetest"
+	"gregor/internal/meta"
+	"gregor/internal/meta/treetest"
 )
 
 // sessionTree is a meta.Tree that applies its own entries, as one session of a machine.

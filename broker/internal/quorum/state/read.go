@@ -5,7 +5,7 @@ import (
 	"errors"
 	"fmt"
 
-	"gregor/broker/meta"
+	"gregor/internal/meta"
 )
 
 // Get is like [meta.Tree.Get].

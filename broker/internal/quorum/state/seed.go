@@ -5,7 +5,7 @@ import (
 	"fmt"
 	"strings"
 
-	"gregor/broker/meta"
+	"gregor/internal/meta"
 )
 
 // FromTree returns a machine with the nodes of a tree, and their versions. Nothing may change the tree meanwhile. All

@@ -13,7 +13,7 @@ import (
 	"slices"
 	"strings"
 
-	"gregor/broker/meta"
+	"gregor/internal/meta"
 )
 
 // A snapshot is, in this order:

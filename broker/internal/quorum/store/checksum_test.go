@@ -7,7 +7,7 @@ import (
 	"path/filepath"
 	"testing"
 
-	"gregor/broker/meta"
+	"gregor/internal/meta"
 )
 
 // voted is like founded, with a vote.

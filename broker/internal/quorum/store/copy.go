@@ -4,8 +4,8 @@ import (
 	"path/filepath"
 	"strconv"
 
-	"gregor/broker/internal/core/boltfile"
 	"gregor/broker/internal/core/stamp"
+	"gregor/internal/meta/boltfile"
 	"gregor/log/vfs"
 )
 

@@ -13,7 +13,7 @@ import (
 	"github.com/hashicorp/raft"
 
 	"gregor/broker/internal/quorum/state"
-	"gregor/broker/meta"
+	"gregor/internal/meta"
 )
 
 // file returns the one file in the quorum directory that matches a pattern.

@@ -13,9 +13,9 @@ import (
 	raftboltdb "github.com/hashicorp/raft-boltdb/v2"
 	"go.etcd.io/bbolt"
 
-	"gregor/broker/internal/core/boltfile"
-	"gregor/broker/meta"
 	"gregor/internal/files/spare"
+	"gregor/internal/meta"
+	"gregor/internal/meta/boltfile"
 )
 
 // Keys of the stable store.

@@ -10,7 +10,7 @@ import (
 
 	bolterrors "go.etcd.io/bbolt/errors"
 
-	"gregor/internal/files/atomicfile"
+	"gregor/log/atomicfile"
 	"gregor/log/vfs"
 )
 

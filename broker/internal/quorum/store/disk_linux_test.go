@@ -11,7 +11,7 @@ import (
 	"github.com/hashicorp/raft"
 	"golang.org/x/sys/unix"
 
-	"gregor/broker/meta"
+	"gregor/internal/meta"
 )
 
 // fillDisk puts /dev/full under the descriptor of raft.db until the returned function is called. Reads still work,

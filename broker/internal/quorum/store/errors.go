@@ -9,10 +9,10 @@ import (
 
 	bolterrors "go.etcd.io/bbolt/errors"
 
-	"gregor/broker/internal/core/boltfile"
 	"gregor/broker/internal/quorum/state"
-	"gregor/broker/meta"
 	"gregor/internal/files/osfile"
+	"gregor/internal/meta"
+	"gregor/internal/meta/boltfile"
 )
 
 // Errors to match with errors.Is. Damage matches [meta.ErrDamaged], and a failed write [meta.ErrFailed].

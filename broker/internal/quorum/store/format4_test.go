@@ -8,10 +8,10 @@ import (
 	"strings"
 	"testing"
 
-	"gregor/broker/controller"
+	"gregor/broker/internal/core/controller"
 	"gregor/broker/internal/quorum/rpc"
 	"gregor/broker/internal/quorum/store"
-	"gregor/broker/meta"
+	"gregor/internal/meta"
 )
 
 const format4 = "../../../../testdata/format4"

@@ -14,7 +14,7 @@ import (
 	"gregor/broker/internal/quorum/quorumtest"
 	"gregor/broker/internal/quorum/rpc"
 	"gregor/broker/internal/quorum/store"
-	"gregor/broker/meta"
+	"gregor/internal/meta"
 )
 
 const fixture = "../../../../testdata/format3"

@@ -12,7 +12,7 @@ import (
 	bolterrors "go.etcd.io/bbolt/errors"
 
 	"gregor/broker/internal/quorum/rpc"
-	"gregor/broker/meta"
+	"gregor/internal/meta"
 )
 
 // checksum covers what raft and the state machine use of an entry, since bbolt has no checksums for data. It is stored

@@ -6,7 +6,7 @@ import (
 	"syscall"
 	"testing"
 
-	"gregor/internal/files/atomicfile"
+	"gregor/log/atomicfile"
 	"gregor/log/vfs"
 	"gregor/log/vfs/faultfs"
 )

@@ -13,7 +13,7 @@ import (
 
 	"gregor/broker/internal/quorum/rpc"
 	"gregor/broker/internal/quorum/state"
-	"gregor/broker/meta"
+	"gregor/internal/meta"
 )
 
 func identity(generation int64) Identity {

@@ -8,7 +8,6 @@ import (
 	"sync/atomic"
 	"time"
 
-	"gregor/broker/config"
 	"gregor/broker/internal/coordinator/txncoord"
 	"gregor/broker/internal/core/cluster"
 	"gregor/broker/internal/core/jobs"
@@ -16,6 +15,7 @@ import (
 	"gregor/broker/internal/records/delivery/deliverystate"
 	"gregor/broker/internal/replication/replica"
 	"gregor/broker/internal/storage/committed"
+	"gregor/internal/config"
 )
 
 // The workers share memoryBudget bytes for the records that are due next, but each gets minBudget.

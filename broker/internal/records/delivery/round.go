@@ -7,7 +7,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kerr"
 
-	"gregor/broker/controller"
+	"gregor/broker/internal/core/controller"
 	"gregor/broker/internal/core/kafkaerr"
 	"gregor/broker/internal/records/delivery/timetable"
 	"gregor/broker/internal/records/produce"

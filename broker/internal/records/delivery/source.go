@@ -4,14 +4,14 @@ import (
 	"cmp"
 	"fmt"
 
-	"gregor/broker/config"
 	"gregor/broker/internal/records/delivery/duetime"
 	"gregor/broker/internal/records/delivery/timetable"
 	"gregor/broker/internal/replication/replica"
 	"gregor/broker/internal/storage/committed"
-	"gregor/internal/logapi/diskturn"
+	"gregor/internal/config"
 	"gregor/log"
 	"gregor/log/batch"
+	"gregor/log/diskturn"
 )
 
 // One scan ends with the batch that passes either limit, so that it does not delay the next round.

@@ -9,16 +9,16 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kerr"
 
-	"gregor/broker/controller"
 	"gregor/broker/internal/core/api"
 	"gregor/broker/internal/core/cluster"
+	"gregor/broker/internal/core/controller"
 	"gregor/broker/internal/core/relay"
 	"gregor/broker/internal/replication/replica"
 	"gregor/broker/internal/replication/wholelog"
 	"gregor/broker/internal/storage/committed"
-	"gregor/internal/logapi/mirrorlog"
 	"gregor/log"
 	"gregor/log/batch"
+	"gregor/log/mirrorlog"
 )
 
 const (

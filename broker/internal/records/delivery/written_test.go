@@ -4,9 +4,9 @@ import (
 	"errors"
 	"testing"
 
-	"gregor/internal/logapi/mirrorlog"
 	"gregor/log"
 	"gregor/log/batch"
+	"gregor/log/mirrorlog"
 	"gregor/log/vfs/crashfs"
 )
 

@@ -13,7 +13,7 @@ import (
 	"gregor/broker/internal/records/leaderhint"
 	"gregor/broker/internal/replication/syncbarrier"
 	"gregor/broker/internal/replication/wholelog"
-	"gregor/broker/quota"
+	"gregor/internal/limits/quota"
 	"gregor/log"
 	"gregor/wire"
 )

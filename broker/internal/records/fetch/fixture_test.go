@@ -13,14 +13,14 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"gregor/broker/config"
-	"gregor/broker/controller"
 	"gregor/broker/internal/core/api"
+	"gregor/broker/internal/core/controller"
 	"gregor/broker/internal/records/leaderhint"
 	"gregor/broker/internal/replication/isr"
 	"gregor/broker/internal/replication/replica"
 	"gregor/broker/internal/server/listeners"
-	"gregor/broker/quota"
+	"gregor/internal/config"
+	"gregor/internal/limits/quota"
 	"gregor/log"
 	"gregor/log/batch"
 	"gregor/log/logdir"

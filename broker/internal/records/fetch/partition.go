@@ -6,12 +6,12 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kerr"
 
-	"gregor/broker/config"
 	"gregor/broker/internal/core/kafkaerr"
 	"gregor/broker/internal/core/sessioncache"
 	"gregor/broker/internal/records/leaderhint"
 	"gregor/broker/internal/replication/replica"
 	"gregor/broker/internal/replication/wholelog"
+	"gregor/internal/config"
 	"gregor/log"
 )
 

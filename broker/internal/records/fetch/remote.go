@@ -6,8 +6,8 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kerr"
 
-	"gregor/broker/internal/core/setting"
 	"gregor/broker/internal/replication/replica"
+	"gregor/internal/config/setting"
 )
 
 // Records that are still on their way from tiered storage are withheld. The fetch waits for the load as it does for an

@@ -5,7 +5,7 @@ import (
 	"time"
 
 	"gregor/broker/internal/replication/wholelog"
-	"gregor/internal/logapi/diskturn"
+	"gregor/log/diskturn"
 )
 
 // loadTime is how long one response collects records from a contended disk. A consumer may ask for more than the disk

@@ -9,7 +9,7 @@ import (
 	"gregor/broker/internal/server/turnaway"
 	"gregor/broker/internal/testkit/brokertest"
 	"gregor/broker/internal/testkit/kafkatest"
-	"gregor/broker/peers"
+	"gregor/internal/protocol"
 )
 
 func TestCutOffLeaderResetsNoConsumer(t *testing.T) {
@@ -17,7 +17,7 @@ func TestCutOffLeaderResetsNoConsumer(t *testing.T) {
 	c := b.Dial()
 	c.CreateTopic("a", 1)
 	hello := kmsg.NewPtrApiVersionsRequest()
-	hello.ClientSoftwareName, hello.ClientSoftwareVersion = peers.SoftwareName, "1" // which is not turned away
+	hello.ClientSoftwareName, hello.ClientSoftwareVersion = protocol.SoftwareName, "1" // which is not turned away
 	kafkatest.Do[*kmsg.ApiVersionsResponse](c, 3, hello)
 	for cutOff, want := range map[bool]*kerr.Error{false: kerr.OffsetOutOfRange, true: kerr.NotLeaderForPartition} {
 		brokertest.Part[*turnaway.Gate](b).Set("it is cut off", cutOff)

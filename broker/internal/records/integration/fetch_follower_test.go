@@ -17,7 +17,7 @@ import (
 	"gregor/broker/internal/replication/replica"
 	"gregor/broker/internal/testkit/brokertest"
 	"gregor/broker/internal/testkit/kafkatest"
-	"gregor/broker/quota"
+	"gregor/internal/limits/quota"
 	"gregor/internal/testkit/waittest"
 	"gregor/log/batch"
 	"gregor/log/vfs"

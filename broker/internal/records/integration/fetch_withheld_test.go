@@ -11,7 +11,7 @@ import (
 	"gregor/broker"
 	"gregor/broker/internal/testkit/brokertest"
 	"gregor/broker/internal/testkit/kafkatest"
-	"gregor/broker/quota"
+	"gregor/internal/limits/quota"
 	"gregor/log/batch"
 )
 

@@ -14,7 +14,7 @@ import (
 	"gregor/broker/internal/registry"
 	"gregor/broker/internal/testkit/brokertest"
 	"gregor/broker/internal/testkit/kafkatest"
-	"gregor/broker/meta"
+	"gregor/internal/meta"
 	"gregor/internal/protocol/registryapi"
 	"gregor/internal/testkit/waittest"
 	"gregor/log/vfs/faultfs"

@@ -7,7 +7,7 @@ import (
 	"gregor/broker/internal/core/metanode"
 	"gregor/broker/internal/testkit/brokertest"
 	"gregor/broker/internal/testkit/kafkatest"
-	"gregor/broker/peers"
+	"gregor/internal/protocol"
 	"gregor/internal/protocol/mirrorapi"
 	"gregor/internal/testkit/waittest"
 )
@@ -15,7 +15,7 @@ import (
 func ask(c *kafkatest.Client, question string, in any) {
 	c.T.Helper()
 	body, _ := json.Marshal(in)
-	if resp := kafkatest.Do[*peers.QuestionResponse](c, 0, &peers.QuestionRequest{Name: question, Body: body}); resp.ErrorCode != 0 {
+	if resp := kafkatest.Do[*protocol.QuestionResponse](c, 0, &protocol.QuestionRequest{Name: question, Body: body}); resp.ErrorCode != 0 {
 		c.T.Fatalf("%s: %s", question, resp.ErrorMessage)
 	}
 }

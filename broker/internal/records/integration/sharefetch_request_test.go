@@ -8,12 +8,12 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"gregor/broker/config"
 	"gregor/broker/internal/records/sharefetch/sharesession"
 	"gregor/broker/internal/security/acl"
 	"gregor/broker/internal/testkit/brokertest"
 	"gregor/broker/internal/testkit/kafkatest"
-	"gregor/broker/quota"
+	"gregor/internal/config"
+	"gregor/internal/limits/quota"
 	"gregor/internal/testkit/waittest"
 )
 

@@ -14,7 +14,7 @@ import (
 	"gregor/broker/internal/testkit/brokertest"
 	"gregor/broker/internal/testkit/kafkatest"
 	"gregor/broker/internal/testkit/tieredtest"
-	"gregor/broker/quota"
+	"gregor/internal/limits/quota"
 	"gregor/internal/testkit/waittest"
 	"gregor/log"
 	"gregor/wire"

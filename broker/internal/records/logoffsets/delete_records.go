@@ -10,10 +10,10 @@ import (
 
 	"gregor/broker/internal/core/api"
 	"gregor/broker/internal/core/kafkaerr"
-	"gregor/broker/internal/core/systemtopic"
 	"gregor/broker/internal/replication/replica"
 	"gregor/broker/internal/replication/syncbarrier"
 	"gregor/broker/internal/replication/wholelog"
+	"gregor/internal/config/systemtopic"
 	"gregor/log/logdir"
 	"gregor/wire"
 )

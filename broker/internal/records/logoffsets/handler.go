@@ -5,10 +5,10 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"gregor/broker/config"
 	"gregor/broker/internal/core/api"
 	"gregor/broker/internal/records/workspace"
 	"gregor/broker/internal/replication/replica"
+	"gregor/internal/config"
 	"gregor/log/logdir"
 	"gregor/wire"
 )

@@ -4,12 +4,12 @@ import (
 	"runtime"
 	"time"
 
-	"gregor/broker/config"
 	"gregor/broker/internal/records/workspace"
 	"gregor/broker/internal/replication/replica"
-	"gregor/internal/logapi/recordhook"
+	"gregor/internal/config"
 	"gregor/log"
 	"gregor/log/batch"
+	"gregor/log/recordhook"
 )
 
 // appendMode is what an append depends on besides the batch.

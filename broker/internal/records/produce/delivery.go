@@ -5,8 +5,8 @@ import (
 	"fmt"
 	"math"
 
-	"gregor/broker/config"
 	"gregor/broker/internal/records/delivery/duetime"
+	"gregor/internal/config"
 	"gregor/log/batch"
 )
 

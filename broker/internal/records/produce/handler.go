@@ -11,23 +11,23 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"gregor/broker/config"
 	"gregor/broker/internal/coordinator/txncoord"
 	"gregor/broker/internal/core/api"
 	"gregor/broker/internal/core/refusal"
-	"gregor/broker/internal/core/systemtopic"
 	"gregor/broker/internal/records/conversion"
 	"gregor/broker/internal/records/leaderhint"
 	"gregor/broker/internal/records/workspace"
 	"gregor/broker/internal/registry/validation"
 	"gregor/broker/internal/replication/replica"
 	"gregor/broker/internal/storage/diskspace"
-	"gregor/internal/limits/spill"
-	"gregor/internal/logapi/deferred"
+	"gregor/internal/config"
+	"gregor/internal/config/systemtopic"
 	"gregor/internal/protocol/topickey"
+	"gregor/internal/spill"
 	"gregor/log"
 	"gregor/log/batch"
 	"gregor/wire"
+	"gregor/wire/deferred"
 )
 
 // The first versions of Produce with a feature.

@@ -3,7 +3,7 @@ package produce
 import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"gregor/internal/limits/spill"
+	"gregor/internal/spill"
 )
 
 // holdRecords copies the records of a request out of the connection's buffer, which is reused when the handler returns.

@@ -3,11 +3,11 @@ package produce
 import (
 	"errors"
 
-	"gregor/broker/config"
 	"gregor/broker/internal/core/api"
 	"gregor/broker/internal/records/conversion"
 	"gregor/broker/internal/records/workspace"
 	"gregor/broker/internal/replication/replica"
+	"gregor/internal/config"
 	"gregor/log"
 	"gregor/log/batch"
 )

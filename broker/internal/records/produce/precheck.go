@@ -3,11 +3,11 @@ package produce
 import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"gregor/broker/config"
 	"gregor/broker/internal/core/api"
 	"gregor/broker/internal/records/workspace"
 	"gregor/broker/internal/registry/validation"
 	"gregor/broker/internal/replication/replica"
+	"gregor/internal/config"
 	"gregor/log/batch"
 	"gregor/wire"
 )

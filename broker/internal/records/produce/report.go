@@ -7,16 +7,16 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"gregor/broker/config"
 	"gregor/broker/internal/coordinator/txncoord"
+	"gregor/broker/internal/coordinator/txncoord/txn"
 	"gregor/broker/internal/core/kafkaerr"
 	"gregor/broker/internal/core/refusal"
 	"gregor/broker/internal/core/relay"
 	"gregor/broker/internal/registry/validation"
 	"gregor/broker/internal/replication/replica"
-	"gregor/broker/txn"
-	"gregor/internal/logapi/recordhook"
+	"gregor/internal/config"
 	"gregor/log/batch"
+	"gregor/log/recordhook"
 )
 
 const (

@@ -5,13 +5,13 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kerr"
 
-	"gregor/broker/config"
 	"gregor/broker/internal/core/kafkaerr"
 	"gregor/broker/internal/records/workspace"
 	"gregor/broker/internal/registry/validation"
 	"gregor/broker/internal/replication/replica"
-	"gregor/internal/logapi/recordhook"
+	"gregor/internal/config"
 	"gregor/log/batch"
+	"gregor/log/recordhook"
 )
 
 // checkNotRegistry keeps the registry the only writer of its topic.

@@ -8,10 +8,10 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"gregor/broker/internal/coordinator/txncoord"
+	"gregor/broker/internal/coordinator/txncoord/txn"
 	"gregor/broker/internal/core/api"
 	"gregor/broker/internal/replication/replica"
-	"gregor/broker/txn"
-	"gregor/internal/limits/spill"
+	"gregor/internal/spill"
 	"gregor/log/batch"
 	"gregor/wire"
 )

@@ -11,8 +11,8 @@ import (
 	"gregor/broker/internal/records/sharefetch/sharepartition"
 	"gregor/broker/internal/replication/replica"
 	"gregor/broker/internal/replication/wholelog"
-	"gregor/internal/logapi/diskturn"
 	"gregor/log"
+	"gregor/log/diskturn"
 )
 
 // maxReads is how often one turn reads the log without finding a record to deliver, as in a long aborted transaction.

@@ -8,7 +8,7 @@ import (
 
 	"gregor/broker/internal/core/api"
 	"gregor/broker/internal/replication/replica"
-	"gregor/broker/quota"
+	"gregor/internal/limits/quota"
 	"gregor/internal/protocol/topickey"
 )
 

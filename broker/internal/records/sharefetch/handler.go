@@ -22,7 +22,7 @@ import (
 	"gregor/broker/internal/records/sharefetch/sharesession"
 	"gregor/broker/internal/records/unfinished"
 	"gregor/broker/internal/replication/replica"
-	"gregor/broker/quota"
+	"gregor/internal/limits/quota"
 	"gregor/wire"
 )
 

@@ -8,13 +8,13 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kerr"
 
-	"gregor/broker/config"
 	"gregor/broker/internal/coordinator/sharecoord/sharestate"
 	"gregor/broker/internal/core/kafkaerr"
-	"gregor/broker/internal/core/setting"
 	"gregor/broker/internal/records/sharefetch/sharepartition"
 	"gregor/broker/internal/replication/syncbarrier"
 	"gregor/broker/internal/replication/wholelog"
+	"gregor/internal/config"
+	"gregor/internal/config/setting"
 	"gregor/log"
 )
 

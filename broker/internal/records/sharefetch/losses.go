@@ -3,10 +3,10 @@ package sharefetch
 import (
 	"slices"
 
-	"gregor/broker/config"
 	"gregor/broker/internal/records/sharefetch/sharepartition"
 	"gregor/broker/internal/records/unfinished"
 	"gregor/broker/internal/replication/replica"
+	"gregor/internal/config"
 )
 
 // SkipDeleted moves a group up to the log start of p, as its next fetch would. It does not wait for the result.

@@ -8,8 +8,8 @@ import (
 
 	"gregor/broker/internal/records/sharefetch/sharepartition"
 	"gregor/broker/internal/replication/wholelog"
-	"gregor/internal/logapi/diskturn"
 	"gregor/log"
+	"gregor/log/diskturn"
 )
 
 // maxBatches limits the batch headers of one read, and with them the time for which it holds the share partition.

@@ -11,9 +11,9 @@ import (
 	"gregor/broker/internal/core/kafkaerr"
 	"gregor/broker/internal/records/leaderhint"
 	"gregor/broker/internal/server/listeners"
-	"gregor/broker/quota"
 	"gregor/internal/invariants"
-	"gregor/internal/logapi/diskturn"
+	"gregor/internal/limits/quota"
+	"gregor/log/diskturn"
 	"gregor/wire"
 )
 

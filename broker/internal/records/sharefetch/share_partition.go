@@ -7,7 +7,6 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kerr"
 
-	"gregor/broker/config"
 	"gregor/broker/internal/coordinator/sharecoord/sharestate"
 	"gregor/broker/internal/core/kafkaerr"
 	"gregor/broker/internal/records/sharefetch/deadletter"
@@ -15,6 +14,7 @@ import (
 	"gregor/broker/internal/records/sharefetch/sharesession"
 	"gregor/broker/internal/records/unfinished"
 	"gregor/broker/internal/replication/replica"
+	"gregor/internal/config"
 	"gregor/log"
 )
 

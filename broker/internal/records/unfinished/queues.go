@@ -7,10 +7,10 @@ import (
 	"strings"
 	"time"
 
-	"gregor/broker/config"
 	"gregor/broker/internal/coordinator/groupcoord/lag"
 	"gregor/broker/internal/core/relay"
 	"gregor/broker/internal/replication/replica"
+	"gregor/internal/config"
 	"gregor/internal/protocol"
 )
 

@@ -11,7 +11,7 @@ import (
 	"sync/atomic"
 
 	"gregor/broker/internal/core/metatree"
-	"gregor/broker/meta"
+	"gregor/internal/meta"
 )
 
 // maxStoredBytes is enough for about 500 losses.

@@ -9,7 +9,6 @@ import (
 	"sync"
 	"time"
 
-	"gregor/broker/config"
 	"gregor/broker/internal/coordinator/groupcoord"
 	"gregor/broker/internal/coordinator/groupcoord/groupconfig"
 	"gregor/broker/internal/core/api"
@@ -18,6 +17,7 @@ import (
 	"gregor/broker/internal/core/relay"
 	"gregor/broker/internal/replication/replica"
 	"gregor/broker/internal/storage/maintenance"
+	"gregor/internal/config"
 )
 
 // refreshInterval keeps the offsets recent for tiered storage and the disk watermarks, which act between retention

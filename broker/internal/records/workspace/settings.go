@@ -5,8 +5,8 @@ import (
 	"math"
 	"strconv"
 
-	"gregor/broker/config"
-	"gregor/internal/limits/spill"
+	"gregor/internal/config"
+	"gregor/internal/spill"
 )
 
 // For returns a pool of the size that the settings ask for.

@@ -4,7 +4,7 @@ import (
 	"context"
 
 	"gregor/broker/internal/registry/model"
-	"gregor/broker/meta"
+	"gregor/internal/meta"
 )
 
 // absent is the View while there is no topic. Reading creates none, so that one can still be mirrored.

@@ -11,7 +11,7 @@ import (
 	"gregor/broker/internal/core/loglimit"
 	"gregor/broker/internal/registry/model"
 	"gregor/broker/internal/storage/committed"
-	"gregor/broker/meta"
+	"gregor/internal/meta"
 	"gregor/log/batch"
 )
 

@@ -8,13 +8,13 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kerr"
 
-	"gregor/broker/config"
 	"gregor/broker/internal/coordinator"
 	"gregor/broker/internal/core/cluster"
 	"gregor/broker/internal/core/metatree"
 	"gregor/broker/internal/registry/model"
 	"gregor/broker/internal/replication/replica"
-	"gregor/broker/meta"
+	"gregor/internal/config"
+	"gregor/internal/meta"
 )
 
 var (

@@ -3,8 +3,8 @@ package validation
 import (
 	"fmt"
 
-	"gregor/internal/logapi/recordhook"
 	"gregor/internal/schema/schemaid"
+	"gregor/log/recordhook"
 )
 
 // maxUnknown limits the ids of one batch about which the registry is asked.

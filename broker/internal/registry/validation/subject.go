@@ -1,7 +1,7 @@
 package validation
 
 import (
-	"gregor/broker/internal/core/setting"
+	"gregor/internal/config/setting"
 	"gregor/internal/schema/schemaid"
 )
 

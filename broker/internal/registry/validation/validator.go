@@ -9,12 +9,12 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kerr"
 
-	"gregor/broker/config"
 	"gregor/broker/internal/core/kafkaerr"
-	"gregor/broker/internal/core/setting"
+	"gregor/internal/config"
+	"gregor/internal/config/setting"
 	"gregor/internal/limits/lru"
-	"gregor/internal/logapi/recordhook"
 	"gregor/internal/schema/schemaid"
+	"gregor/log/recordhook"
 )
 
 const (

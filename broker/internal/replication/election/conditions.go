@@ -3,7 +3,7 @@ package election
 import (
 	"slices"
 
-	"gregor/broker/controller"
+	"gregor/broker/internal/core/controller"
 	"gregor/broker/internal/core/diskwatch"
 )
 

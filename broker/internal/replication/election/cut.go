@@ -4,7 +4,7 @@ import (
 	"maps"
 	"slices"
 
-	"gregor/broker/controller"
+	"gregor/broker/internal/core/controller"
 )
 
 // suspectCutLeader returns conditions in which the status of the leader takes the reports of other brokers into account.

@@ -3,7 +3,7 @@ package election
 import (
 	"testing"
 
-	"gregor/broker/controller"
+	"gregor/broker/internal/core/controller"
 )
 
 func TestLeaderWithoutContactToItsFollowersIsReplacedOnce(t *testing.T) {

@@ -3,7 +3,7 @@ package election
 import (
 	"slices"
 
-	"gregor/broker/controller"
+	"gregor/broker/internal/core/controller"
 )
 
 // Capability is what a broker registers if it does its part for the ELR (KIP-966). As a leader it commits nothing while

@@ -4,7 +4,7 @@ import (
 	"fmt"
 	"slices"
 
-	"gregor/broker/controller"
+	"gregor/broker/internal/core/controller"
 )
 
 // UncleanReason is the reason that Failover gives for an unclean election.

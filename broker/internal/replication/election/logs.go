@@ -4,7 +4,7 @@ import (
 	"cmp"
 	"slices"
 
-	"gregor/broker/controller"
+	"gregor/broker/internal/core/controller"
 )
 
 // UnknownEpoch is the epoch of a log that a broker describes without one, as Apache Kafka does.

@@ -3,7 +3,7 @@ package election
 import (
 	"slices"
 
-	"gregor/broker/controller"
+	"gregor/broker/internal/core/controller"
 )
 
 // The decisions in this file are made by the replicas themselves, which know more about their logs than the controller.

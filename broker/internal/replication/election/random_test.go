@@ -6,7 +6,7 @@ import (
 	"slices"
 	"testing"
 
-	"gregor/broker/controller"
+	"gregor/broker/internal/core/controller"
 	"gregor/broker/internal/replication/election"
 )
 

@@ -3,7 +3,7 @@ package election
 import (
 	"testing"
 
-	"gregor/broker/controller"
+	"gregor/broker/internal/core/controller"
 )
 
 // Broker 2 is not registered, and broker 5 is but lags.

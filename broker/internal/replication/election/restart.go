@@ -3,7 +3,7 @@ package election
 import (
 	"slices"
 
-	"gregor/broker/controller"
+	"gregor/broker/internal/core/controller"
 )
 
 // Evidence is what a broker that has just started can tell about one of its replicas.

@@ -4,7 +4,7 @@ import (
 	"fmt"
 	"testing"
 
-	"gregor/broker/controller"
+	"gregor/broker/internal/core/controller"
 	"gregor/broker/internal/replication/election"
 )
 

@@ -12,10 +12,10 @@ import (
 
 	"gregor/broker/internal/replication/fetchclient"
 	"gregor/internal/limits/backoff"
-	"gregor/internal/logapi/diskroom"
-	"gregor/internal/logapi/tierlog"
 	"gregor/log"
 	"gregor/log/batch"
+	"gregor/log/diskroom"
+	"gregor/log/tierlog"
 )
 
 // A gap in the leader's offsets may have held a tombstone or a transaction marker for records that this replica has. So

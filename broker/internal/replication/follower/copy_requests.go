@@ -10,8 +10,8 @@ import (
 
 	"gregor/broker/internal/replication/fetchclient"
 	"gregor/broker/internal/replication/replica"
-	"gregor/internal/logapi/tierlog"
 	"gregor/log"
+	"gregor/log/tierlog"
 )
 
 // connectionError is a failure of the connection, as opposed to an error code for the partition.

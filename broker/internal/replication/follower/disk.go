@@ -7,7 +7,7 @@ import (
 	"time"
 
 	"gregor/broker/internal/core/jobs"
-	"gregor/internal/logapi/diskroom"
+	"gregor/log/diskroom"
 )
 
 // jobsPerDisk bounds the truncations that one fetcher runs at a time in a log directory.

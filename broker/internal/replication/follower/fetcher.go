@@ -11,10 +11,10 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"gregor/broker/config"
 	"gregor/broker/internal/core/loglimit"
+	"gregor/broker/internal/core/peers"
 	"gregor/broker/internal/replication/fetchclient"
-	"gregor/broker/peers"
+	"gregor/internal/config"
 	"gregor/internal/limits/backoff"
 	"gregor/internal/protocol"
 )

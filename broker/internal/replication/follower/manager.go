@@ -7,12 +7,12 @@ import (
 	"sync"
 	"sync/atomic"
 
-	"gregor/broker/config"
 	"gregor/broker/internal/core/cluster"
 	"gregor/broker/internal/core/jobs"
-	"gregor/broker/internal/core/throttle"
+	"gregor/broker/internal/core/peers"
 	"gregor/broker/internal/replication/replica"
-	"gregor/broker/peers"
+	"gregor/internal/config"
+	"gregor/internal/limits/throttle"
 	"gregor/log/logdir"
 )
 

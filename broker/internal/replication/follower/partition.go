@@ -15,8 +15,8 @@ import (
 	"gregor/broker/internal/replication/fetchclient"
 	"gregor/broker/internal/replication/replica"
 	"gregor/internal/invariants"
-	"gregor/internal/logapi/diskroom"
 	"gregor/log"
+	"gregor/log/diskroom"
 )
 
 // throttlePause is how long a throttled partition stays out of the session before the rate is checked again.

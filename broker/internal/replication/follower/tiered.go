@@ -6,8 +6,8 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"gregor/broker/internal/core/setting"
 	"gregor/broker/internal/replication/replica"
+	"gregor/internal/config/setting"
 )
 
 var errLeaderCannotTier = errors.New("the topic is tiered, and its leader is an Apache Kafka or an older gregor that " +

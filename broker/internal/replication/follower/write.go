@@ -8,9 +8,9 @@ import (
 	"time"
 
 	"gregor/broker/internal/replication/fetchclient"
-	"gregor/internal/logapi/diskturn"
 	"gregor/log"
 	"gregor/log/batch"
+	"gregor/log/diskturn"
 )
 
 var errNoBatch = errors.New("the leader sent no whole batch")

@@ -9,9 +9,9 @@ import (
 	"gregor/broker"
 	"gregor/broker/internal/testkit/brokertest"
 	"gregor/broker/internal/testkit/kafkatest"
-	"gregor/internal/logapi/diskturn"
 	"gregor/internal/testkit/waittest"
 	"gregor/log/batch"
+	"gregor/log/diskturn"
 	"gregor/log/vfs"
 	"gregor/log/vfs/faultfs"
 )

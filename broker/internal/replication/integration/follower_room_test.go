@@ -10,7 +10,7 @@ import (
 	"time"
 
 	"gregor/broker/internal/core/jobs"
-	"gregor/internal/logapi/diskroom"
+	"gregor/log/diskroom"
 	"gregor/log/vfs/faultfs"
 )
 

@@ -14,10 +14,10 @@ import (
 	"gregor/broker/internal/testkit/brokertest"
 	"gregor/broker/internal/testkit/kafkatest"
 	"gregor/broker/internal/testkit/tieredtest"
-	"gregor/internal/logapi/tierlog"
 	"gregor/internal/testkit/waittest"
 	"gregor/log"
 	"gregor/log/batch"
+	"gregor/log/tierlog"
 )
 
 // tieredCluster has a tiered partition on the brokers 1 and 2, with two records in each segment.

@@ -16,7 +16,7 @@ import (
 	"gregor/broker/internal/core/health"
 	"gregor/broker/internal/testkit/brokertest"
 	"gregor/broker/internal/testkit/kafkatest"
-	"gregor/broker/meta"
+	"gregor/internal/meta"
 	"gregor/internal/testkit/waittest"
 	"gregor/log/batch"
 )

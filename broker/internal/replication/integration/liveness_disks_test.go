@@ -16,8 +16,8 @@ import (
 	"gregor/broker/internal/core/health"
 	"gregor/broker/internal/testkit/brokertest"
 	"gregor/broker/internal/testkit/kafkatest"
-	"gregor/broker/peers"
 	"gregor/internal/problem"
+	"gregor/internal/protocol"
 	"gregor/internal/testkit/waittest"
 	"gregor/log/batch"
 	"gregor/log/vfs"
@@ -168,7 +168,7 @@ func TestBrokerWithAHungDiskOmitsNoNewTopicOrPartition(t *testing.T) {
 
 		command := c.Brokers[0].Dial() // it is not sent away, so that it can find the cause
 		kafkatest.Do[*kmsg.ApiVersionsResponse](command, 3,
-			&kmsg.ApiVersionsRequest{ClientSoftwareName: peers.SoftwareName, ClientSoftwareVersion: "test"})
+			&kmsg.ApiVersionsRequest{ClientSoftwareName: protocol.SoftwareName, ClientSoftwareVersion: "test"})
 		all := kafkatest.Do[*kmsg.MetadataResponse](command, 12, kmsg.NewPtrMetadataRequest()).Topics
 		isNew := func(t kmsg.MetadataResponseTopic) bool { return *t.Topic == "new" && len(t.Partitions) == 1 }
 		if !slices.ContainsFunc(all, isNew) {

@@ -13,9 +13,9 @@ import (
 	"gregor/broker/internal/replication/lostend"
 	"gregor/broker/internal/testkit/brokertest"
 	"gregor/broker/internal/testkit/kafkatest"
-	"gregor/internal/logapi/tierlog"
 	"gregor/internal/testkit/waittest"
 	"gregor/log/batch"
+	"gregor/log/tierlog"
 	"gregor/log/vfs"
 	"gregor/log/vfs/faultfs"
 )

@@ -21,12 +21,12 @@ import (
 	"gregor/broker/internal/replication/lostend"
 	"gregor/broker/internal/testkit/brokertest"
 	"gregor/broker/internal/testkit/kafkatest"
-	"gregor/broker/meta"
-	"gregor/internal/logapi/tierlog"
+	"gregor/internal/meta"
 	"gregor/internal/problem"
 	"gregor/internal/protocol"
 	"gregor/internal/testkit/waittest"
 	"gregor/log/batch"
+	"gregor/log/tierlog"
 )
 
 const (

@@ -12,7 +12,7 @@ import (
 	"gregor/broker/internal/core/cluster"
 	"gregor/broker/internal/core/stamp"
 	"gregor/broker/internal/testkit/brokertest"
-	"gregor/broker/meta"
+	"gregor/internal/meta"
 	"gregor/internal/testkit/waittest"
 )
 

@@ -14,7 +14,7 @@ import (
 	"gregor/broker/internal/core/health"
 	"gregor/broker/internal/testkit/brokertest"
 	"gregor/broker/internal/testkit/kafkatest"
-	"gregor/broker/meta"
+	"gregor/internal/meta"
 	"gregor/internal/problem"
 	"gregor/internal/protocol"
 	"gregor/internal/testkit/waittest"

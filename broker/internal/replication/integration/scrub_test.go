@@ -18,7 +18,7 @@ import (
 	"gregor/broker/internal/integrity/scrub"
 	"gregor/broker/internal/testkit/brokertest"
 	"gregor/broker/internal/testkit/kafkatest"
-	"gregor/broker/peers"
+	"gregor/internal/protocol"
 	"gregor/internal/testkit/waittest"
 	"gregor/log"
 	"gregor/log/batch"
@@ -39,8 +39,8 @@ func (c repairCluster) awaitCommitted() {
 	}
 }
 
-func ask(client *kafkatest.Client, name, body string) *peers.QuestionResponse {
-	return kafkatest.Do[*peers.QuestionResponse](client, 0, &peers.QuestionRequest{Name: name, Body: []byte(body)})
+func ask(client *kafkatest.Client, name, body string) *protocol.QuestionResponse {
+	return kafkatest.Do[*protocol.QuestionResponse](client, 0, &protocol.QuestionRequest{Name: name, Body: []byte(body)})
 }
 
 // scrubNow does what gregor cluster scrub does.

@@ -5,7 +5,7 @@ package isr_test
 import (
 	"slices"
 
-	"gregor/broker/controller"
+	"gregor/broker/internal/core/controller"
 	"gregor/broker/internal/replication/election"
 )
 

@@ -9,7 +9,7 @@ import (
 	"testing"
 	"time"
 
-	"gregor/broker/controller"
+	"gregor/broker/internal/core/controller"
 	"gregor/broker/internal/replication/election"
 	"gregor/broker/internal/replication/isr"
 	"gregor/internal/testkit/seedtest"

@@ -16,8 +16,8 @@ import (
 	"gregor/broker/internal/replication/isr"
 	"gregor/broker/internal/replication/liveness"
 	"gregor/broker/internal/replication/replica"
-	"gregor/broker/meta"
 	"gregor/internal/limits/backoff"
+	"gregor/internal/meta"
 )
 
 const (

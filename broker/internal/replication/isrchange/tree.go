@@ -6,10 +6,10 @@ import (
 	"maps"
 	"slices"
 
-	"gregor/broker/controller"
+	"gregor/broker/internal/core/controller"
 	"gregor/broker/internal/replication/election"
 	"gregor/broker/internal/replication/replica"
-	"gregor/broker/meta"
+	"gregor/internal/meta"
 )
 
 // visit is a change for which the Sender reads the stored state, and what it does if that is the state that the change

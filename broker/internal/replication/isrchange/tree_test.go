@@ -6,7 +6,7 @@ import (
 	"testing"
 
 	"gregor/broker/internal/replication/replica"
-	"gregor/broker/meta"
+	"gregor/internal/meta"
 )
 
 // nodes is a tree that can only be read, and counts the reads.

@@ -13,8 +13,8 @@ import (
 	"time"
 
 	"gregor/broker/internal/core/cluster"
-	"gregor/broker/meta"
-	"gregor/broker/peers"
+	"gregor/broker/internal/core/peers"
+	"gregor/internal/meta"
 	"gregor/internal/testkit/certtest"
 )
 

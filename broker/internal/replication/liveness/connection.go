@@ -11,9 +11,9 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"gregor/broker/internal/core/dialing"
-	"gregor/broker/meta"
-	"gregor/broker/peers"
+	"gregor/broker/internal/core/peers"
 	"gregor/internal/login/kerberos/initiator"
+	"gregor/internal/meta"
 	"gregor/internal/protocol"
 )
 
@@ -102,7 +102,7 @@ func (m *Monitor) identify(ctx context.Context, w *watch, conn net.Conn) error {
 func heartbeatRequest(padding int) []byte {
 	heartbeat := kmsg.NewPtrApiVersionsRequest()
 	heartbeat.Version = heartbeatVersion
-	heartbeat.ClientSoftwareName, heartbeat.ClientSoftwareVersion = peers.SoftwareName, peers.BrokerSoftwareVersion
+	heartbeat.ClientSoftwareName, heartbeat.ClientSoftwareVersion = protocol.SoftwareName, protocol.BrokerSoftwareVersion
 	if padding > 0 {
 		heartbeat.UnknownTags.Set(protocol.PaddingTag, make([]byte, padding))
 	}

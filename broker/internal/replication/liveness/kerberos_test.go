@@ -15,12 +15,12 @@ import (
 	"github.com/twmb/franz-go/pkg/sasl"
 
 	"gregor/broker/internal/core/cluster"
+	"gregor/broker/internal/core/peers"
 	"gregor/broker/internal/testkit/tickettest"
-	"gregor/broker/meta"
-	"gregor/broker/peers"
 	"gregor/internal/login/kerberos"
 	"gregor/internal/login/kerberos/initiator"
 	"gregor/internal/login/kerberos/krb5conf"
+	"gregor/internal/meta"
 )
 
 // hungKDC takes all of its time to find that there is no KDC.

@@ -5,8 +5,8 @@ import (
 	"net"
 	"strconv"
 
-	"gregor/broker/meta"
-	"gregor/broker/peers"
+	"gregor/broker/internal/core/peers"
+	"gregor/internal/meta"
 )
 
 // Listens reports whether a broker accepts a connection, for a caller that cannot wait for the heartbeats. It sends no

@@ -12,8 +12,8 @@ import (
 
 	"gregor/broker/internal/core/cluster"
 	"gregor/broker/internal/core/diskwatch"
+	"gregor/broker/internal/core/peers"
 	"gregor/broker/internal/replication/replica"
-	"gregor/broker/peers"
 )
 
 // State is what this broker thinks of another.

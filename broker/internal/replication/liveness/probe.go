@@ -10,7 +10,7 @@ import (
 	"time"
 
 	"gregor/broker/internal/core/diskwatch"
-	"gregor/broker/peers"
+	"gregor/broker/internal/core/peers"
 	"gregor/internal/limits/backoff"
 	"gregor/internal/protocol"
 	"gregor/internal/sockerr"

@@ -14,10 +14,10 @@ import (
 
 	"gregor/broker/internal/core/jobs"
 	"gregor/broker/internal/replication/replica"
-	"gregor/internal/files/atomicfile"
 	"gregor/internal/files/spare"
 	"gregor/internal/invariants"
 	"gregor/log"
+	"gregor/log/atomicfile"
 	"gregor/log/logdir"
 )
 

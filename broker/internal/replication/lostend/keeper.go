@@ -7,10 +7,10 @@ import (
 	"sync"
 	"time"
 
-	"gregor/broker/config"
 	"gregor/broker/internal/core/jobs"
 	"gregor/broker/internal/replication/replica"
-	"gregor/broker/meta"
+	"gregor/internal/config"
+	"gregor/internal/meta"
 	"gregor/log"
 	"gregor/log/logdir"
 	"gregor/log/vfs"

@@ -3,8 +3,8 @@ package lostend
 import (
 	"context"
 
-	"gregor/broker/controller"
-	"gregor/broker/meta"
+	"gregor/broker/internal/core/controller"
+	"gregor/internal/meta"
 )
 
 // readState returns the stored state of a waiter's partition, without the assignment.

@@ -10,9 +10,9 @@ import (
 	"sync"
 	"time"
 
-	"gregor/broker/controller"
+	"gregor/broker/internal/core/controller"
 	"gregor/broker/internal/replication/replica"
-	"gregor/broker/meta"
+	"gregor/internal/meta"
 )
 
 const (

@@ -3,9 +3,9 @@ package lostend
 import (
 	"log/slog"
 
-	"gregor/internal/logapi/tierlog"
 	"gregor/internal/problem/advice"
 	"gregor/log"
+	"gregor/log/tierlog"
 )
 
 // The bounds of the number of offsets that are left out after a loss.

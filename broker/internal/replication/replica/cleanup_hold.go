@@ -3,7 +3,7 @@ package replica
 import (
 	"time"
 
-	"gregor/broker/config"
+	"gregor/internal/config"
 )
 
 // HoldCleanup sets the function behind Topic.CleanupHeld. It must be called before Open.

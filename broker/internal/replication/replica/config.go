@@ -5,11 +5,11 @@ import (
 	"maps"
 	"slices"
 
-	"gregor/broker/config"
-	"gregor/broker/internal/core/setting"
-	"gregor/internal/logapi/mirrorlog"
+	"gregor/internal/config"
+	"gregor/internal/config/setting"
 	"gregor/internal/protocol/topickey"
 	"gregor/log"
+	"gregor/log/mirrorlog"
 )
 
 // Configure replaces the overrides of a topic. If they are invalid, nothing changes.

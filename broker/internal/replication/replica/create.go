@@ -4,7 +4,8 @@ import (
 	"fmt"
 	"slices"
 
-	"gregor/broker/controller"
+	"gregor/broker/internal/core/controller"
+	"gregor/internal/config/systemtopic"
 	"gregor/internal/files/osfile"
 )
 
@@ -109,7 +110,7 @@ func (m *Manager) newTopic(name string, id [16]byte, overrides map[string]string
 	if err := settings.ValidateTopic(overrides); err != nil {
 		m.logInvalidConfig(name, err)
 	}
-	t := &Topic{Name: name, ID: id, Internal: controller.IsInternal(name), settings: settings, overrides: overrides}
+	t := &Topic{Name: name, ID: id, Internal: systemtopic.IsInternal(name), settings: settings, overrides: overrides}
 	t.holds = m.holds
 	t.config.Store(&effective)
 	t.partitions.Store(&[]*Partition{})

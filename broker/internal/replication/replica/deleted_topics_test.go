@@ -5,11 +5,11 @@ import (
 	"path/filepath"
 	"testing"
 
-	"gregor/broker/controller"
+	"gregor/broker/internal/core/controller"
 	"gregor/broker/internal/core/metanode"
 	"gregor/broker/internal/core/metatree"
 	"gregor/broker/internal/replication/replica"
-	"gregor/broker/meta"
+	"gregor/internal/meta"
 )
 
 // The topic is deleted after the starting broker has read the metadata, and a request about it arrives late.

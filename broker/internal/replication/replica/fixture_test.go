@@ -12,10 +12,10 @@ import (
 	"testing/synctest"
 	"time"
 
-	"gregor/broker/config"
-	"gregor/broker/controller"
+	"gregor/broker/internal/core/controller"
 	"gregor/broker/internal/replication/isr"
 	"gregor/broker/internal/replication/replica"
+	"gregor/internal/config"
 	"gregor/log"
 	"gregor/log/batch"
 	"gregor/log/logdir"

@@ -5,7 +5,7 @@ import (
 	"fmt"
 	"slices"
 
-	"gregor/broker/controller"
+	"gregor/broker/internal/core/controller"
 	"gregor/log/logdir"
 )
 

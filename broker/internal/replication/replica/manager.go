@@ -8,10 +8,10 @@ import (
 	"sync"
 	"sync/atomic"
 
-	"gregor/broker/config"
-	"gregor/broker/controller"
+	"gregor/broker/internal/core/controller"
 	"gregor/broker/internal/core/topiclock"
-	"gregor/broker/meta"
+	"gregor/internal/config"
+	"gregor/internal/meta"
 	"gregor/log/logdir"
 )
 

@@ -8,8 +8,8 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kerr"
 
-	"gregor/broker/config"
 	"gregor/broker/internal/replication/isr"
+	"gregor/internal/config"
 	"gregor/log"
 	"gregor/log/logdir"
 )

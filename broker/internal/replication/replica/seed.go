@@ -7,9 +7,9 @@ import (
 	"github.com/twmb/franz-go/pkg/kbin"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"gregor/internal/logapi/tierlog"
 	"gregor/internal/protocol"
 	"gregor/log"
+	"gregor/log/tierlog"
 )
 
 // AskForSeed adds the query to the tagged fields of a request's partition. In those of the request itself, it only

@@ -7,9 +7,9 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kerr"
 
-	"gregor/broker/config"
-	"gregor/broker/controller"
-	"gregor/broker/internal/core/systemtopic"
+	"gregor/broker/internal/core/controller"
+	"gregor/internal/config"
+	"gregor/internal/config/systemtopic"
 )
 
 // The topics that package systemtopic describes.

@@ -6,8 +6,8 @@ import (
 	"fmt"
 	"slices"
 
-	"gregor/broker/controller"
-	"gregor/broker/meta"
+	"gregor/broker/internal/core/controller"
+	"gregor/internal/meta"
 	"gregor/log/logdir"
 )
 

@@ -5,9 +5,9 @@ import (
 	"math"
 
 	"gregor/broker/internal/replication/replica"
-	"gregor/internal/logapi/tierlog"
 	"gregor/log"
 	"gregor/log/batch"
+	"gregor/log/tierlog"
 )
 
 // IsEmpty reports whether an entry is a batch without records. Compaction leaves such batches, and they stand for the

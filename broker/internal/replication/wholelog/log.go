@@ -8,10 +8,10 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 
 	"gregor/broker/internal/core/kafkaerr"
-	"gregor/broker/internal/core/setting"
 	"gregor/broker/internal/replication/replica"
-	"gregor/internal/logapi/diskturn"
+	"gregor/internal/config/setting"
 	"gregor/log"
+	"gregor/log/diskturn"
 )
 
 // Log is both tiers of a partition. The methods that it does not replace are about the local log.

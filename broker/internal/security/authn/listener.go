@@ -5,10 +5,10 @@ import (
 	"sync/atomic"
 	"time"
 
-	"gregor/broker/config"
 	"gregor/broker/internal/core/api"
 	"gregor/broker/internal/security/audit"
 	"gregor/broker/internal/security/sasl"
+	"gregor/internal/config"
 	"gregor/wire"
 )
 

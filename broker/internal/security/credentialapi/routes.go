@@ -5,13 +5,13 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"gregor/broker/controller"
 	"gregor/broker/internal/core/api"
 	"gregor/broker/internal/core/configsync"
+	"gregor/broker/internal/core/controller"
 	"gregor/broker/internal/core/loglimit"
 	"gregor/broker/internal/security/audit"
 	"gregor/broker/internal/security/sasl/tokens"
-	"gregor/broker/meta"
+	"gregor/internal/meta"
 )
 
 // Handlers serves the requests. Its exported fields must be set, and do not change.

@@ -15,7 +15,7 @@ import (
 	"gregor/broker/internal/core/kafkaerr"
 	"gregor/broker/internal/core/metatree"
 	"gregor/broker/internal/security/sasl/scram"
-	"gregor/broker/quota"
+	"gregor/internal/limits/quota"
 )
 
 // AlterUserScramCredentials (key 51), version 0 (KIP-554). One invalid change fails all changes of that user, and none

@@ -7,13 +7,13 @@ import (
 	"slices"
 	"time"
 
-	"gregor/broker/config"
 	"gregor/broker/internal/core/configsync"
 	"gregor/broker/internal/core/jobs"
 	"gregor/broker/internal/core/metatree"
 	"gregor/broker/internal/security/sasl"
 	"gregor/broker/internal/security/sasl/scram"
 	"gregor/broker/internal/security/sasl/tokens"
+	"gregor/internal/config"
 )
 
 // Broker is what Start needs besides the fields of Handlers.

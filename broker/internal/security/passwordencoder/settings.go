@@ -3,7 +3,7 @@ package passwordencoder
 import (
 	"cmp"
 
-	"gregor/broker/config"
+	"gregor/internal/config"
 )
 
 // ParametersOf returns the parameters with which a broker encrypts.

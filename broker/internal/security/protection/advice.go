@@ -6,9 +6,9 @@ import (
 	"slices"
 	"strings"
 
-	"gregor/broker/config"
-	"gregor/broker/internal/core/setting"
 	"gregor/internal/admin/origin"
+	"gregor/internal/config"
+	"gregor/internal/config/setting"
 	"gregor/internal/problem/paste"
 	"gregor/internal/problem/readiness"
 )

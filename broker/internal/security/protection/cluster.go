@@ -6,7 +6,7 @@ import (
 	"slices"
 	"strings"
 
-	"gregor/broker/internal/core/setting"
+	"gregor/internal/config/setting"
 	"gregor/internal/problem"
 )
 

@@ -4,7 +4,7 @@ import (
 	"testing"
 	"unicode"
 
-	"gregor/broker/internal/core/setting"
+	"gregor/internal/config/setting"
 )
 
 func TestRiseAndFall(t *testing.T) {

@@ -3,9 +3,9 @@ package protection
 import (
 	"slices"
 
-	"gregor/broker/config"
-	"gregor/broker/internal/core/setting"
 	"gregor/internal/admin/origin"
+	"gregor/internal/config"
+	"gregor/internal/config/setting"
 )
 
 // Gap is one way in which settings admit more than those with which the data was secured.

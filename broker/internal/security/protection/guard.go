@@ -8,10 +8,10 @@ import (
 	"strings"
 	"sync/atomic"
 
-	"gregor/broker/config"
 	"gregor/broker/internal/core/health"
-	"gregor/broker/internal/core/setting"
-	"gregor/broker/meta"
+	"gregor/internal/config"
+	"gregor/internal/config/setting"
+	"gregor/internal/meta"
 	"gregor/internal/problem"
 	"gregor/log/vfs"
 )

@@ -7,9 +7,9 @@ import (
 	"slices"
 	"strings"
 
-	"gregor/broker/config"
-	"gregor/broker/internal/core/setting"
 	"gregor/internal/admin/origin"
+	"gregor/internal/config"
+	"gregor/internal/config/setting"
 )
 
 // lineOf returns the line that gives a setting. For one that is not given, its key is empty.

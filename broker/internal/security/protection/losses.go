@@ -5,9 +5,9 @@ import (
 	"slices"
 	"strings"
 
-	"gregor/broker/config"
-	"gregor/broker/internal/core/setting"
 	"gregor/internal/admin/origin"
+	"gregor/internal/config"
+	"gregor/internal/config/setting"
 )
 
 // loss is one way in which settings admit more than the remembered state.

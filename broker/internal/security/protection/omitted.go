@@ -1,6 +1,6 @@
 package protection
 
-import "gregor/broker/config"
+import "gregor/internal/config"
 
 // Omitted names a protection that a running broker would lose because a request leaves out a dynamic setting, as
 // AlterConfigs does with every key that it does not list. It returns "" if there is none.

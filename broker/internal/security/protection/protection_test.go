@@ -8,10 +8,10 @@ import (
 	"strings"
 	"testing"
 
-	"gregor/broker/config"
-	"gregor/broker/internal/core/setting"
-	"gregor/broker/meta"
 	"gregor/internal/admin/origin"
+	"gregor/internal/config"
+	"gregor/internal/config/setting"
+	"gregor/internal/meta"
 	"gregor/log/vfs"
 )
 

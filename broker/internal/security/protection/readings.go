@@ -7,9 +7,9 @@ import (
 	"strconv"
 	"strings"
 
-	"gregor/broker/config"
-	"gregor/broker/internal/core/setting"
 	"gregor/internal/admin/origin"
+	"gregor/internal/config"
+	"gregor/internal/config/setting"
 )
 
 // The keys of which the summary speaks, and those whose effect is not simply their value.

@@ -6,7 +6,7 @@ import (
 	"slices"
 	"strings"
 
-	"gregor/broker/config"
+	"gregor/internal/config"
 )
 
 // State is the protection of a broker, or the one that its data has had. It never holds a secret.

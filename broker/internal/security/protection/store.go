@@ -10,7 +10,7 @@ import (
 	"path"
 
 	"gregor/broker/internal/core/metatree"
-	"gregor/broker/meta"
+	"gregor/internal/meta"
 )
 
 // Path is the node of the metadata with the remembered State. Data that was never secured lacks it.

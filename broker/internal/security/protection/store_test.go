@@ -8,8 +8,8 @@ import (
 	"strings"
 	"testing"
 
-	"gregor/broker/config"
-	"gregor/broker/meta"
+	"gregor/internal/config"
+	"gregor/internal/meta"
 	"gregor/log/vfs"
 )
 

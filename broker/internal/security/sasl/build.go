@@ -6,8 +6,8 @@ import (
 	"slices"
 	"strings"
 
-	"gregor/broker/config"
 	"gregor/broker/internal/security/sasl/scram"
+	"gregor/internal/config"
 	"gregor/internal/login/clientauth"
 	"gregor/internal/login/jaas"
 	"gregor/internal/login/lockout"

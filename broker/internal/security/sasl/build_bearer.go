@@ -9,8 +9,8 @@ import (
 
 	"github.com/twmb/franz-go/pkg/sasl"
 
-	"gregor/broker/config"
 	"gregor/broker/internal/security/sasl/oauth"
+	"gregor/internal/config"
 	"gregor/internal/login/clientauth"
 	"gregor/internal/login/jaas"
 	"gregor/internal/login/oauthclient"

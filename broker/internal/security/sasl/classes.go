@@ -4,7 +4,7 @@ import (
 	"slices"
 	"strings"
 
-	"gregor/broker/config"
+	"gregor/internal/config"
 )
 
 // The keys that name Java classes.

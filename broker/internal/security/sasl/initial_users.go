@@ -7,10 +7,10 @@ import (
 	"maps"
 	"slices"
 
-	"gregor/broker/config"
 	"gregor/broker/internal/security/sasl/scram"
-	"gregor/broker/meta"
+	"gregor/internal/config"
 	"gregor/internal/login/jaas"
+	"gregor/internal/meta"
 	"gregor/internal/problem/advice"
 )
 

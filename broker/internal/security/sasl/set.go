@@ -13,11 +13,11 @@ import (
 
 	"github.com/twmb/franz-go/pkg/sasl"
 
-	"gregor/broker/config"
 	"gregor/broker/internal/core/filewatch"
 	"gregor/broker/internal/security/sasl/oauth"
 	"gregor/broker/internal/security/sasl/replay"
 	"gregor/broker/internal/security/sasl/scram"
+	"gregor/internal/config"
 	"gregor/log/vfs"
 )
 

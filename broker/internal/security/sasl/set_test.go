@@ -20,7 +20,7 @@ import (
 	"github.com/twmb/franz-go/pkg/sasl"
 	"github.com/twmb/franz-go/pkg/sasl/plain"
 
-	"gregor/broker/config"
+	"gregor/internal/config"
 	"gregor/internal/login/jaas"
 )
 

@@ -7,7 +7,7 @@ import (
 	"fmt"
 	"strings"
 
-	"gregor/broker/config"
+	"gregor/internal/config"
 	"gregor/internal/login/jaas"
 	"gregor/internal/login/keystore"
 	"gregor/internal/login/tlssettings"

@@ -11,9 +11,9 @@ import (
 	"strings"
 	"testing"
 
-	"gregor/broker/config"
 	"gregor/broker/internal/core/filewatch"
 	"gregor/broker/internal/core/jobs"
+	"gregor/internal/config"
 	"gregor/internal/testkit/certtest"
 )
 

@@ -11,9 +11,9 @@ import (
 	"strings"
 	"time"
 
-	"gregor/broker/config"
 	"gregor/broker/internal/core/filewatch"
 	"gregor/broker/internal/security/certexpiry"
+	"gregor/internal/config"
 	"gregor/internal/login/tlssettings"
 )
 

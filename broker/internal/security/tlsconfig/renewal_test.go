@@ -9,8 +9,8 @@ import (
 	"testing/synctest"
 	"time"
 
-	"gregor/broker/config"
 	"gregor/broker/internal/core/filewatch"
+	"gregor/internal/config"
 	"gregor/internal/testkit/certtest"
 )
 

@@ -10,8 +10,8 @@ import (
 	"path/filepath"
 	"slices"
 
-	"gregor/internal/files/atomicfile"
 	"gregor/internal/login/keystore"
+	"gregor/log/atomicfile"
 	"gregor/log/vfs"
 )
 

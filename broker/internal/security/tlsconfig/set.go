@@ -8,8 +8,8 @@ import (
 	"sync/atomic"
 	"time"
 
-	"gregor/broker/config"
 	"gregor/broker/internal/security/certexpiry"
+	"gregor/internal/config"
 	"gregor/internal/problem"
 )
 

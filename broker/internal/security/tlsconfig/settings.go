@@ -5,7 +5,7 @@ import (
 	"slices"
 	"strings"
 
-	"gregor/broker/config"
+	"gregor/internal/config"
 	"gregor/internal/login/tlssettings"
 )
 

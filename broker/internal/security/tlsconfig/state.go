@@ -8,9 +8,9 @@ import (
 	"strings"
 	"sync/atomic"
 
-	"gregor/broker/config"
 	"gregor/broker/internal/core/filewatch"
 	"gregor/broker/internal/security/certexpiry"
+	"gregor/internal/config"
 	"gregor/internal/login/keystore"
 	"gregor/internal/login/tlssettings"
 )

@@ -9,10 +9,10 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"gregor/broker/controller"
 	"gregor/broker/internal/core/api"
+	"gregor/broker/internal/core/controller"
 	"gregor/broker/internal/core/kafkaerr"
-	"gregor/broker/telemetry"
+	"gregor/broker/internal/server/clientmetrics/telemetry"
 	"gregor/log/batch"
 )
 

@@ -8,11 +8,11 @@ import (
 	"slices"
 	"sync"
 
-	"gregor/broker/config"
-	"gregor/broker/controller"
 	"gregor/broker/internal/core/api"
 	"gregor/broker/internal/core/configsync"
-	"gregor/broker/telemetry"
+	"gregor/broker/internal/core/controller"
+	"gregor/broker/internal/server/clientmetrics/telemetry"
+	"gregor/internal/config"
 )
 
 // Receiver holds the subscriptions and what clients have pushed.

@@ -8,10 +8,10 @@ import (
 	"strings"
 	"time"
 
-	"gregor/broker/controller"
+	"gregor/broker/internal/core/controller"
 	"gregor/broker/internal/core/metatree"
 	"gregor/broker/internal/replication/replica"
-	"gregor/broker/meta"
+	"gregor/internal/meta"
 )
 
 // Refresher reads the configurations of one type of entity from the metadata and applies them.

@@ -4,10 +4,10 @@ import (
 	"context"
 	"maps"
 
-	"gregor/broker/config"
 	"gregor/broker/internal/core/api"
 	"gregor/broker/internal/core/configsync"
 	"gregor/broker/internal/core/metanode"
+	"gregor/internal/config"
 )
 
 // alterGroup changes the keys of a group. Brokers write dead letters in their own name, so whoever sends them somewhere

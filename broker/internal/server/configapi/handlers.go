@@ -9,14 +9,14 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"gregor/broker/controller"
 	"gregor/broker/internal/core/api"
 	"gregor/broker/internal/core/cluster"
 	"gregor/broker/internal/core/configsync"
+	"gregor/broker/internal/core/controller"
 	"gregor/broker/internal/core/kafkaerr"
 	"gregor/broker/internal/replication/replica"
 	"gregor/broker/internal/server/dynconfig"
-	"gregor/broker/loglevel"
+	"gregor/broker/internal/server/loglevel"
 )
 
 // Handlers serves the requests. All fields must be set.

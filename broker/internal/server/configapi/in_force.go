@@ -5,9 +5,9 @@ import (
 	"strings"
 	"time"
 
-	"gregor/broker/config"
-	"gregor/broker/controller"
-	"gregor/broker/internal/core/setting"
+	"gregor/broker/internal/core/controller"
+	"gregor/internal/config"
+	"gregor/internal/config/setting"
 )
 
 // Package config describes each key by itself, but some values follow from other keys or from the broker's state. These

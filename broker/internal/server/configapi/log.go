@@ -7,9 +7,9 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"gregor/broker/controller"
 	"gregor/broker/internal/core/api"
 	"gregor/broker/internal/core/configsync"
+	"gregor/broker/internal/core/controller"
 )
 
 // alterAndLog changes one resource and logs the keys that changed, with the sender of the request.

@@ -8,10 +8,10 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"gregor/broker/config"
 	"gregor/broker/internal/core/api"
 	"gregor/broker/internal/core/kafkaerr"
-	"gregor/broker/loglevel"
+	"gregor/broker/internal/server/loglevel"
+	"gregor/internal/config"
 )
 
 // Resources of type BROKER_LOGGER are the loggers of this broker, whose levels IncrementalAlterConfigs sets (KIP-412).

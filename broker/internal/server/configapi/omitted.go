@@ -8,10 +8,10 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"gregor/broker/config"
 	"gregor/broker/internal/core/api"
 	"gregor/broker/internal/core/configsync"
 	"gregor/internal/admin/consequence"
+	"gregor/internal/config"
 	"gregor/internal/protocol/topickey"
 )
 

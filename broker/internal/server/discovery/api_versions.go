@@ -12,7 +12,6 @@ import (
 	"gregor/broker/internal/core/api"
 	"gregor/broker/internal/core/loglimit"
 	"gregor/broker/internal/server/features"
-	"gregor/broker/peers"
 	"gregor/internal/protocol"
 )
 
@@ -49,7 +48,7 @@ func (v *Versions) Routes() []api.Route {
 func (v *Versions) handle(_ context.Context, req api.Request, r *kmsg.ApiVersionsRequest) kmsg.Response {
 	resp := kmsg.NewPtrApiVersionsResponse()
 	resp.ErrorCode = v.check(r)
-	if resp.ErrorCode == rebootstrapRequired && r.ClientSoftwareVersion == peers.BrokerSoftwareVersion && v.refusals.Allow() {
+	if resp.ErrorCode == rebootstrapRequired && r.ClientSoftwareVersion == protocol.BrokerSoftwareVersion && v.refusals.Allow() {
 		v.Logger.Warn("refused a broker that expects another node at this address; if this lasts, check that node's "+
 			"advertised.listeners and DNS", "peer", req.Host().Unmap(),
 			"expected_cluster", fmt.Sprintf("%.64s", *r.ClusterID), "expected_node", r.NodeID,
@@ -58,7 +57,7 @@ func (v *Versions) handle(_ context.Context, req api.Request, r *kmsg.ApiVersion
 	v.Features.Describe(resp, r.Version)
 	telemetry := v.WantsTelemetry()
 	routes := v.Router.Routes()
-	if r.ClientSoftwareName == peers.SoftwareName { // other clients may fail on a key that they do not know
+	if r.ClientSoftwareName == protocol.SoftwareName { // other clients may fail on a key that they do not know
 		routes = append(routes, v.Router.PrivateRoutes()...)
 		v.TellTime(resp)
 		v.TellStorage(resp)

@@ -9,11 +9,12 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"gregor/broker/controller"
 	"gregor/broker/internal/core/api"
+	"gregor/broker/internal/core/controller"
 	"gregor/broker/internal/core/kafkaerr"
 	"gregor/broker/internal/replication/replica"
-	"gregor/broker/meta"
+	"gregor/internal/config/systemtopic"
+	"gregor/internal/meta"
 )
 
 // handleDescribeTopicPartitions returns one page of partitions, ordered by topic name, and the cursor of the next page
@@ -121,7 +122,7 @@ func missingTopicError(name string) error {
 func failedDescription(req api.Request, name string, err error) kmsg.DescribeTopicPartitionsResponseTopic {
 	out := kmsg.NewDescribeTopicPartitionsResponseTopic()
 	out.Topic, out.ErrorCode = &name, kafkaerr.Code(err)
-	out.IsInternal = controller.IsInternal(name)
+	out.IsInternal = systemtopic.IsInternal(name)
 	out.Partitions = []kmsg.DescribeTopicPartitionsResponseTopicPartition{}
 	if err := kafkaerr.Of(err); err != kerr.InvalidRequest && err != kerr.TopicAuthorizationFailed {
 		out.AuthorizedOperations = req.AuthorizedOperations(api.Topic(name))

@@ -10,7 +10,7 @@ import (
 	"gregor/broker/internal/replication/replica"
 	"gregor/broker/internal/server/listeners"
 	"gregor/broker/internal/server/turnaway"
-	"gregor/broker/meta"
+	"gregor/internal/meta"
 )
 
 // Handlers serves the discovery requests. All fields are required.

@@ -12,7 +12,7 @@ import (
 	"gregor/broker/internal/core/kafkaerr"
 	"gregor/broker/internal/replication/replica"
 	"gregor/broker/internal/server/turnaway"
-	"gregor/broker/peers"
+	"gregor/internal/protocol"
 )
 
 // handleMetadata serves Metadata.
@@ -99,7 +99,7 @@ func (h *Handlers) visibleTopics(req api.Request) []foundTopic {
 
 // controller returns the controller that clients are told of. gregor's commands get no substitute for it.
 func (h *Handlers) controller(req api.Request, live *cluster.Snapshot) int32 {
-	isClient := req.Conn != nil && req.Conn.SoftwareName != peers.SoftwareName
+	isClient := req.Conn != nil && req.Conn.SoftwareName != protocol.SoftwareName
 	if isClient && live.Controller >= 0 && !live.IsLive(live.Controller) {
 		// A broker that has just joined knows the controller's id before its address. Sarama fails at once on an id
 		// that is not among the brokers, so this broker takes the requests and forwards them.
@@ -210,7 +210,7 @@ func hiddenFrom(req api.Request, t *replica.Topic) bool { return t.Hidden() && !
 
 // seesHidden exempts the broker that fills a hidden topic, and the command that deletes an unfinished one.
 func seesHidden(req api.Request) bool {
-	return req.FromBroker || req.Conn.SoftwareName == peers.SoftwareName
+	return req.FromBroker || req.Conn.SoftwareName == protocol.SoftwareName
 }
 
 // unreachable returns the error code for a partition whose leader has no endpoint on the client's listener.

@@ -1,8 +1,8 @@
 package dynconfig
 
 import (
-	"gregor/broker/config"
 	"gregor/internal/admin/consequence"
+	"gregor/internal/config"
 )
 
 // logDangerousValues warns at a start, which does not know the values of the previous run.

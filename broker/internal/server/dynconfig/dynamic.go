@@ -6,9 +6,9 @@ import (
 	"slices"
 	"strings"
 
-	"gregor/broker/config"
-	"gregor/broker/controller"
 	"gregor/broker/internal/core/configsync"
+	"gregor/broker/internal/core/controller"
+	"gregor/internal/config"
 )
 
 // Scope says which brokers a dynamic setting is for.

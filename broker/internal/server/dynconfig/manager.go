@@ -6,14 +6,14 @@ import (
 	"sync"
 	"sync/atomic"
 
-	"gregor/broker/config"
-	"gregor/broker/controller"
 	"gregor/broker/internal/core/configsync"
+	"gregor/broker/internal/core/controller"
 	"gregor/broker/internal/core/filewatch"
 	"gregor/broker/internal/core/jobs"
 	"gregor/broker/internal/security/protection"
 	"gregor/broker/internal/server/listeners"
 	"gregor/internal/admin/consequence"
+	"gregor/internal/config"
 )
 
 // Manager owns the configuration of one broker.

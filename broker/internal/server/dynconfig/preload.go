@@ -6,10 +6,10 @@ import (
 	"fmt"
 	"log/slog"
 
-	"gregor/broker/config"
-	"gregor/broker/controller"
 	"gregor/broker/internal/core/configsync"
-	"gregor/broker/meta"
+	"gregor/broker/internal/core/controller"
+	"gregor/internal/config"
+	"gregor/internal/meta"
 )
 
 // Preload applies the dynamic settings in a node's own copy of the metadata, which may be out of date, so that it can

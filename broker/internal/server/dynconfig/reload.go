@@ -7,9 +7,9 @@ import (
 	"maps"
 	"slices"
 
-	"gregor/broker/config"
 	"gregor/broker/internal/core/configsync"
 	"gregor/internal/admin/origin"
+	"gregor/internal/config"
 )
 
 // Reloaded sorts the keys whose static value a reload found changed.

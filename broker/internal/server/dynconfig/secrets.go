@@ -10,12 +10,12 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kerr"
 
-	"gregor/broker/config"
-	"gregor/broker/controller"
 	"gregor/broker/internal/core/configsync"
+	"gregor/broker/internal/core/controller"
 	"gregor/broker/internal/core/kafkaerr"
 	"gregor/broker/internal/security/passwordencoder"
-	"gregor/broker/meta"
+	"gregor/internal/config"
+	"gregor/internal/meta"
 )
 
 // Dynamic secrets are stored encrypted if password.encoder.secret is set. On ZooKeeper it has to be, as in Kafka. The

@@ -12,7 +12,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"gregor/broker/controller"
+	"gregor/broker/internal/core/controller"
 )
 
 // Path is the node that stores the levels. It is not Kafka's /feature, because Apache Kafka 3 exits if it finds these

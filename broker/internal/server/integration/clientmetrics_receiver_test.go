@@ -18,9 +18,9 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"gregor/broker/internal/server/clientmetrics"
+	"gregor/broker/internal/server/clientmetrics/telemetry"
 	"gregor/broker/internal/testkit/brokertest"
 	"gregor/broker/internal/testkit/kafkatest"
-	"gregor/broker/telemetry"
 	"gregor/internal/testkit/waittest"
 	"gregor/log/batch"
 )

@@ -15,7 +15,7 @@ import (
 	"gregor/broker/internal/server/features"
 	"gregor/broker/internal/testkit/brokertest"
 	"gregor/broker/internal/testkit/kafkatest"
-	"gregor/broker/quota"
+	"gregor/internal/limits/quota"
 	"gregor/internal/testkit/waittest"
 )
 

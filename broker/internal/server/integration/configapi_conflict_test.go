@@ -11,8 +11,8 @@ import (
 	"gregor/broker/internal/server/features"
 	"gregor/broker/internal/testkit/brokertest"
 	"gregor/broker/internal/testkit/kafkatest"
-	"gregor/broker/meta"
-	"gregor/broker/quota"
+	"gregor/internal/limits/quota"
+	"gregor/internal/meta"
 )
 
 func startMember(t testing.TB, zk *brokertest.ZooKeeper, settings ...string) (*brokertest.Broker, *brokertest.Session) {

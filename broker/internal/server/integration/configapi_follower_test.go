@@ -9,7 +9,7 @@ import (
 	"gregor/broker/internal/server/configapi"
 	"gregor/broker/internal/testkit/brokertest"
 	"gregor/broker/internal/testkit/kafkatest"
-	"gregor/broker/meta"
+	"gregor/internal/meta"
 )
 
 func TestFollower(t *testing.T) {

@@ -13,14 +13,14 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"gregor/broker"
-	"gregor/broker/config"
 	"gregor/broker/internal/core/api"
 	"gregor/broker/internal/core/kafkaerr"
 	"gregor/broker/internal/core/relay"
 	"gregor/broker/internal/testkit/brokertest"
 	"gregor/broker/internal/testkit/kafkatest"
-	"gregor/broker/peers"
-	"gregor/broker/quota"
+	"gregor/internal/config"
+	"gregor/internal/limits/quota"
+	"gregor/internal/protocol"
 	"gregor/internal/testkit/waittest"
 )
 
@@ -66,8 +66,8 @@ func (c *testCluster) caller(user string) relay.Caller {
 		NewCaller(api.Principal{Type: "User", Name: user}, netip.MustParseAddrPort("192.0.2.1:5"))
 }
 
-func question(c *kafkatest.Client, q *peers.QuestionRequest) *peers.QuestionResponse {
-	return kafkatest.Do[*peers.QuestionResponse](c, 0, q)
+func question(c *kafkatest.Client, q *protocol.QuestionRequest) *protocol.QuestionResponse {
+	return kafkatest.Do[*protocol.QuestionResponse](c, 0, q)
 }
 
 func TestEveryBrokerActsWithTheRightsOfTheUser(t *testing.T) {
@@ -112,8 +112,8 @@ func TestEveryBrokerActsWithTheRightsOfTheUser(t *testing.T) {
 
 func TestOnlyBrokersSpeakForOthers(t *testing.T) {
 	brokertest.Run(t, func(t testing.TB) {
-		forged := func() *peers.QuestionRequest {
-			return &peers.QuestionRequest{
+		forged := func() *protocol.QuestionRequest {
+			return &protocol.QuestionRequest{
 				Name: "test", Body: []byte(`""`), PrincipalType: "User", PrincipalName: "admin", Address: "192.0.2.1:5",
 			}
 		}
@@ -126,7 +126,7 @@ func TestOnlyBrokersSpeakForOthers(t *testing.T) {
 		if resp := question(b.DialAs("broker"), forged()); !strings.Contains(string(resp.Body), "User:admin") {
 			t.Errorf("a broker got %+v", resp)
 		}
-		resp := question(b.DialAs("alice"), &peers.QuestionRequest{Name: "kafka.request", Body: []byte(`{"Key":3}`)})
+		resp := question(b.DialAs("alice"), &protocol.QuestionRequest{Name: "kafka.request", Body: []byte(`{"Key":3}`)})
 		kafkatest.WantCode(t, "a client that forwards", resp.ErrorCode, kerr.InvalidRequest)
 
 		refused("without a cluster", brokertest.Start(t, t.TempDir()).Dial())
@@ -150,7 +150,7 @@ func TestBadQuestionsLeaveTheConnectionOpen(t *testing.T) {
 			{"test", `"` + strings.Repeat("x", 2<<20) + `"`, kerr.InvalidRequest},
 			{"test", `"panic"`, kerr.UnknownServerError},
 		} {
-			resp := question(client, &peers.QuestionRequest{Name: tc.name, Body: []byte(tc.body)})
+			resp := question(client, &protocol.QuestionRequest{Name: tc.name, Body: []byte(tc.body)})
 			kafkatest.WantCode(t, resp.ErrorMessage, resp.ErrorCode, tc.want)
 		}
 	})
@@ -158,11 +158,11 @@ func TestBadQuestionsLeaveTheConnectionOpen(t *testing.T) {
 
 func TestTheKeyIsAdvertisedOnlyToGregor(t *testing.T) {
 	client := brokertest.New(t, broker.Config{}, t.TempDir()).MustStart().Dial()
-	for software, want := range map[string]bool{peers.SoftwareName: true, "librdkafka": false} {
+	for software, want := range map[string]bool{protocol.SoftwareName: true, "librdkafka": false} {
 		req := kmsg.NewPtrApiVersionsRequest()
 		req.ClientSoftwareName, req.ClientSoftwareVersion = software, "1"
 		keys := kafkatest.Do[*kmsg.ApiVersionsResponse](client, 3, req).ApiKeys
-		if got := keys[len(keys)-1].ApiKey == peers.QuestionKey; got != want {
+		if got := keys[len(keys)-1].ApiKey == protocol.QuestionKey; got != want {
 			t.Errorf("listed for %s: %v", software, got)
 		}
 	}

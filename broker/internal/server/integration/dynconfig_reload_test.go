@@ -8,9 +8,9 @@ import (
 	"testing"
 
 	"gregor/broker"
-	"gregor/broker/config"
 	"gregor/broker/internal/testkit/brokertest"
 	"gregor/broker/internal/testkit/kafkatest"
+	"gregor/internal/config"
 )
 
 func staticLayer(values ...string) config.Layer {

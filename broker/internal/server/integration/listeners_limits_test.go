@@ -13,11 +13,11 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 	"github.com/twmb/franz-go/pkg/sasl/plain"
 
+	"gregor/broker/internal/core/peers"
 	"gregor/broker/internal/testkit/brokertest"
 	"gregor/broker/internal/testkit/kafkatest"
-	"gregor/broker/meta"
-	"gregor/broker/peers"
-	"gregor/broker/quota"
+	"gregor/internal/limits/quota"
+	"gregor/internal/meta"
 	"gregor/internal/problem"
 	"gregor/internal/testkit/waittest"
 )

@@ -7,11 +7,11 @@ import (
 	"testing"
 
 	"gregor/broker"
-	"gregor/broker/config"
 	"gregor/broker/internal/server/dynconfig"
 	"gregor/broker/internal/testkit/brokertest"
 	"gregor/broker/internal/testkit/kafkatest"
-	"gregor/broker/meta"
+	"gregor/internal/config"
+	"gregor/internal/meta"
 	"gregor/internal/testkit/certtest"
 )
 

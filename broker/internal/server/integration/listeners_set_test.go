@@ -16,7 +16,7 @@ import (
 	"gregor/broker/internal/replication/replica"
 	"gregor/broker/internal/testkit/brokertest"
 	"gregor/broker/internal/testkit/kafkatest"
-	"gregor/broker/meta"
+	"gregor/internal/meta"
 )
 
 // A listener comes and goes without disturbing clients of the others, and the change survives a restart.

@@ -9,7 +9,7 @@ import (
 
 	"gregor/broker/internal/testkit/brokertest"
 	"gregor/broker/internal/testkit/kafkatest"
-	"gregor/broker/quota"
+	"gregor/internal/limits/quota"
 )
 
 // Quotas survive a restart, also under names that the metadata has to escape.

@@ -7,7 +7,7 @@ import (
 
 	"gregor/broker/internal/testkit/brokertest"
 	"gregor/broker/internal/testkit/kafkatest"
-	"gregor/broker/quota"
+	"gregor/internal/limits/quota"
 	"gregor/log/batch"
 )
 

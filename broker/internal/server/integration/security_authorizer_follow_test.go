@@ -10,12 +10,12 @@ import (
 	"time"
 
 	"gregor/broker"
-	"gregor/broker/config"
 	"gregor/broker/internal/core/jobs"
 	"gregor/broker/internal/security/acl/aclstore"
 	"gregor/broker/internal/security/acl/authorizer"
 	"gregor/broker/internal/testkit/brokertest"
-	"gregor/broker/meta"
+	"gregor/internal/config"
+	"gregor/internal/meta"
 	"gregor/internal/testkit/waittest"
 )
 

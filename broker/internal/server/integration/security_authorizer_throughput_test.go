@@ -10,8 +10,8 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"gregor/broker"
-	"gregor/broker/config"
 	"gregor/broker/internal/testkit/kafkatest"
+	"gregor/internal/config"
 )
 
 const benchTopic = "team-777.orders"

@@ -13,10 +13,10 @@ import (
 	"github.com/twmb/franz-go/pkg/sasl/scram"
 
 	"gregor/broker"
-	"gregor/broker/config"
 	credentials "gregor/broker/internal/security/sasl/scram"
 	"gregor/broker/internal/testkit/brokertest"
 	"gregor/broker/internal/testkit/kafkatest"
+	"gregor/internal/config"
 	"gregor/internal/testkit/waittest"
 )
 

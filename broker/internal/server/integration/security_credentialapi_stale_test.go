@@ -9,7 +9,7 @@ import (
 	"gregor/broker/internal/core/testhook"
 	"gregor/broker/internal/testkit/brokertest"
 	"gregor/broker/internal/testkit/kafkatest"
-	"gregor/broker/meta"
+	"gregor/internal/meta"
 )
 
 // A controller that is cut off does not know that it was replaced, or which users have been added since.

@@ -4,10 +4,10 @@ import (
 	"testing"
 
 	"gregor/broker"
-	"gregor/broker/config"
 	"gregor/broker/internal/security/sasl/scram"
 	"gregor/broker/internal/server/listeners"
 	"gregor/broker/internal/testkit/brokertest"
+	"gregor/internal/config"
 )
 
 func TestInitialUsersAreCreatedOnce(t *testing.T) {

@@ -8,7 +8,7 @@ import (
 	"gregor/broker/internal/core/jobs"
 	"gregor/broker/internal/security/sasl/tokens"
 	"gregor/broker/internal/testkit/brokertest"
-	"gregor/broker/meta"
+	"gregor/internal/meta"
 )
 
 func TestChangingTokenThatHasNotArrivedYet(t *testing.T) {

@@ -10,7 +10,8 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"gregor/broker/peers"
+	"gregor/broker/internal/core/peers"
+	"gregor/internal/protocol"
 	"gregor/wire"
 )
 
@@ -32,7 +33,7 @@ func (r *BrokerRecognizer) MayBeFromBroker(req *wire.Request) bool {
 	case kmsg.SASLHandshake, kmsg.SASLAuthenticate, peers.QuorumKey: // the quorum checks its senders itself
 		return true
 	case kmsg.ApiVersions: // on ZooKeeper it may be from Apache Kafka, which names itself as its clients do
-		return req.Conn.SoftwareName == peers.SoftwareName || !r.Listeners.initial.InQuorum()
+		return req.Conn.SoftwareName == protocol.SoftwareName || !r.Listeners.initial.InQuorum()
 	}
 	return r.Router.Identify(req).FromBroker
 }

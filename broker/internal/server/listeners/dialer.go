@@ -10,11 +10,11 @@ import (
 
 	"github.com/twmb/franz-go/pkg/sasl"
 
-	"gregor/broker/config"
 	"gregor/broker/internal/core/dialing"
 	"gregor/broker/internal/core/health"
 	"gregor/broker/internal/core/network"
-	"gregor/broker/peers"
+	"gregor/broker/internal/core/peers"
+	"gregor/internal/config"
 	"gregor/internal/problem"
 )
 

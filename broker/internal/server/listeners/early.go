@@ -6,8 +6,8 @@ import (
 	"net"
 	"slices"
 
-	"gregor/broker/config"
 	"gregor/broker/internal/security/sasl"
+	"gregor/internal/config"
 	"gregor/wire"
 )
 

@@ -13,13 +13,13 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"gregor/broker/config"
-	"gregor/broker/controller"
 	"gregor/broker/internal/core/cluster"
+	"gregor/broker/internal/core/controller"
 	"gregor/broker/internal/core/kafkaerr"
-	"gregor/broker/meta"
-	"gregor/broker/peers"
+	"gregor/broker/internal/core/peers"
+	"gregor/internal/config"
 	"gregor/internal/limits/backoff"
+	"gregor/internal/meta"
 )
 
 // The keys that choose the listeners on which a broker reaches the others.

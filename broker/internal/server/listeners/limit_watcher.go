@@ -10,11 +10,11 @@ import (
 
 	"gregor/broker/internal/core/api"
 	"gregor/broker/internal/core/refusal"
-	"gregor/broker/peers"
-	"gregor/internal/limits/spill"
 	"gregor/internal/problem"
 	"gregor/internal/problem/advice"
+	"gregor/internal/protocol"
 	"gregor/internal/protocol/traits"
+	"gregor/internal/spill"
 	"gregor/wire"
 )
 
@@ -62,7 +62,7 @@ func (w *LimitWatcher) Answered(req *wire.Request, response any) {
 // MayBeFromAdmin reports whether a request is from one of gregor's commands, and its user may describe the cluster. The
 // right alone is not enough, because the application that leaks connections may have it too.
 func (w *LimitWatcher) MayBeFromAdmin(req *wire.Request) bool {
-	if req.ClientID != commandClientID && req.Conn.SoftwareName != peers.SoftwareName {
+	if req.ClientID != commandClientID && req.Conn.SoftwareName != protocol.SoftwareName {
 		return false
 	}
 	switch {

@@ -7,7 +7,7 @@ import (
 	"net/netip"
 	"time"
 
-	"gregor/broker/config"
+	"gregor/internal/config"
 	"gregor/wire"
 )
 

@@ -8,7 +8,7 @@ import (
 
 	"gregor/broker/internal/core/cluster"
 	"gregor/broker/internal/core/jobs"
-	"gregor/broker/peers"
+	"gregor/broker/internal/core/peers"
 	"gregor/internal/problem"
 )
 

@@ -8,7 +8,7 @@ import (
 	"strconv"
 
 	"gregor/broker/internal/core/cluster"
-	"gregor/broker/internal/core/setting"
+	"gregor/internal/config/setting"
 	"gregor/wire"
 )
 

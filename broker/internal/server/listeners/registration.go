@@ -6,9 +6,9 @@ import (
 	"os"
 	"slices"
 
-	"gregor/broker/config"
 	"gregor/broker/internal/core/cluster"
-	"gregor/broker/meta"
+	"gregor/internal/config"
+	"gregor/internal/meta"
 )
 
 // Endpoints returns advertised.listeners, or else the listeners as they are configured.

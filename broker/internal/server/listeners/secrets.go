@@ -3,7 +3,7 @@ package listeners
 import (
 	"fmt"
 
-	"gregor/broker/config"
+	"gregor/internal/config"
 	"gregor/internal/problem"
 	"gregor/internal/problem/advice"
 )

@@ -8,12 +8,12 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kerr"
 
-	"gregor/broker/config"
 	"gregor/broker/internal/core/jobs"
 	"gregor/broker/internal/core/kafkaerr"
 	"gregor/broker/internal/security/authn"
 	"gregor/broker/internal/security/sasl"
 	"gregor/broker/internal/security/tlsconfig"
+	"gregor/internal/config"
 	"gregor/internal/problem"
 )
 

@@ -5,8 +5,8 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"gregor/broker/peers"
-	"gregor/broker/twophase"
+	"gregor/broker/internal/core/peers"
+	"gregor/broker/internal/server/twophase"
 )
 
 // NewBody returns an empty request for the versions that kmsg lacks or encodes differently from Kafka, and else nil.

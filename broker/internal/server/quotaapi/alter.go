@@ -12,7 +12,7 @@ import (
 	"gregor/broker/internal/core/api"
 	"gregor/broker/internal/core/configsync"
 	"gregor/broker/internal/core/kafkaerr"
-	"gregor/broker/quota"
+	"gregor/internal/limits/quota"
 )
 
 // AlterClientQuotas (key 49), versions 0 and 1. Each entry succeeds or fails by itself, and takes effect at once.

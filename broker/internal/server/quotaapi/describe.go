@@ -11,7 +11,7 @@ import (
 
 	"gregor/broker/internal/core/api"
 	"gregor/broker/internal/core/kafkaerr"
-	"gregor/broker/quota"
+	"gregor/internal/limits/quota"
 )
 
 // DescribeClientQuotas (key 48), versions 0 and 1.

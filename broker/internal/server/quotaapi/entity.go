@@ -10,7 +10,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"gregor/broker/internal/core/kafkaerr"
-	"gregor/broker/quota"
+	"gregor/internal/limits/quota"
 )
 
 // The types of the parts of an entity.

@@ -3,8 +3,8 @@ package quotaapi
 import (
 	"math"
 
-	"gregor/broker/config"
-	"gregor/broker/quota"
+	"gregor/internal/config"
+	"gregor/internal/limits/quota"
 )
 
 // NewManager returns a manager with the static settings, into which Load reads the stored quotas.

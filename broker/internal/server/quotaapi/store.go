@@ -8,10 +8,10 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"gregor/broker/controller"
 	"gregor/broker/internal/core/api"
 	"gregor/broker/internal/core/configsync"
-	"gregor/broker/quota"
+	"gregor/broker/internal/core/controller"
+	"gregor/internal/limits/quota"
 )
 
 // Store keeps a quota.Manager in step with the metadata.

@@ -11,8 +11,8 @@ import (
 	"gregor/broker/internal/core/api"
 	"gregor/broker/internal/core/relay"
 	"gregor/broker/internal/replication/replica"
-	"gregor/broker/peers"
-	"gregor/broker/twophase"
+	"gregor/broker/internal/server/twophase"
+	"gregor/internal/protocol"
 	"gregor/internal/protocol/traits"
 	"gregor/wire"
 )
@@ -102,7 +102,7 @@ func (d *Diversion) spares(req *wire.Request) bool {
 		return true
 	case kmsg.Metadata, kmsg.DescribeCluster, kmsg.DescribeQuorum, kmsg.DescribeLogDirs, kmsg.DescribeConfigs,
 		kmsg.Fetch, kmsg.OffsetForLeaderEpoch:
-		if req.Conn.SoftwareName == peers.SoftwareName {
+		if req.Conn.SoftwareName == protocol.SoftwareName {
 			return true
 		}
 	case kmsg.ListOffsets:

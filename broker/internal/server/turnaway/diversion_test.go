@@ -7,8 +7,9 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"gregor/broker/internal/core/peers"
 	"gregor/broker/internal/replication/replica"
-	"gregor/broker/peers"
+	"gregor/internal/protocol"
 	"gregor/wire"
 )
 
@@ -30,7 +31,7 @@ func TestConnectionMayAskWhereToGoOnlyForAMoment(t *testing.T) {
 			}
 		}
 		own := request(0, "", new(kmsg.MetadataRequest))
-		own.Conn.SoftwareName = peers.SoftwareName
+		own.Conn.SoftwareName = protocol.SoftwareName
 		if d.rejects(own) || !d.spares(own) {
 			t.Error("gregor's commands cannot ask for the cause")
 		}
@@ -82,7 +83,7 @@ func TestLastBackupEndsWaitingWritesButNotWhatAStopNeeds(t *testing.T) {
 	for _, key := range []kmsg.Key{
 		kmsg.Fetch, kmsg.Metadata, kmsg.LeaderAndISR, kmsg.StopReplica, kmsg.UpdateMetadata, kmsg.ControlledShutdown,
 		kmsg.AlterPartition, kmsg.AllocateProducerIDs, kmsg.AddPartitionsToTxn, kmsg.WriteTxnMarkers,
-		kmsg.WriteShareGroupState, kmsg.ElectLeaders, peers.QuestionKey, peers.QuorumKey,
+		kmsg.WriteShareGroupState, kmsg.ElectLeaders, protocol.QuestionKey, peers.QuorumKey,
 	} {
 		if closes(key) {
 			t.Errorf("key %d (%s) is turned away, although brokers need it while one of them stops", key, key.Name())

@@ -9,10 +9,10 @@ import (
 	"math"
 	"slices"
 
-	"gregor/internal/logapi/diskroom"
-	"gregor/internal/logapi/diskturn"
 	"gregor/log"
 	"gregor/log/batch"
+	"gregor/log/diskroom"
+	"gregor/log/diskturn"
 )
 
 var errWithinBatch = errors.New("the range to archive ends within a batch")

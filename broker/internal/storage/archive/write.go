@@ -14,8 +14,8 @@ import (
 
 	"github.com/klauspost/compress/zstd"
 
-	"gregor/internal/logapi/diskroom"
 	"gregor/log"
+	"gregor/log/diskroom"
 	"gregor/log/vfs"
 )
 

@@ -4,7 +4,7 @@ import (
 	"math"
 	"time"
 
-	"gregor/internal/logapi/diskroom"
+	"gregor/log/diskroom"
 	"gregor/log/vfs"
 )
 

@@ -9,10 +9,10 @@ import (
 	"testing/synctest"
 	"time"
 
-	"gregor/broker/config"
 	"gregor/broker/internal/replication/replica"
-	"gregor/internal/logapi/diskroom"
+	"gregor/internal/config"
 	"gregor/internal/testkit/seedtest"
+	"gregor/log/diskroom"
 	"gregor/log/vfs"
 )
 

@@ -6,10 +6,10 @@ import (
 	"slices"
 	"time"
 
-	"gregor/broker/internal/core/setting"
+	"gregor/internal/config/setting"
 	"gregor/internal/invariants"
 	"gregor/internal/limits/backoff"
-	"gregor/internal/logapi/diskroom"
+	"gregor/log/diskroom"
 )
 
 // This file makes a disk a diskroom.Account.

@@ -7,9 +7,9 @@ import (
 
 	"github.com/dustin/go-humanize"
 
-	"gregor/broker/config"
 	"gregor/broker/internal/core/diskwatch"
 	"gregor/broker/internal/replication/replica"
+	"gregor/internal/config"
 	"gregor/internal/invariants"
 	"gregor/log/vfs"
 )

@@ -11,16 +11,16 @@ import (
 	"sync/atomic"
 	"time"
 
-	"gregor/broker/config"
 	"gregor/broker/internal/core/diskwatch"
 	"gregor/broker/internal/core/health"
 	"gregor/broker/internal/core/jobs"
-	"gregor/broker/internal/core/setting"
 	"gregor/broker/internal/core/shortage"
 	"gregor/broker/internal/replication/replica"
 	"gregor/broker/internal/storage/maintenance"
-	"gregor/internal/logapi/diskroom"
+	"gregor/internal/config"
+	"gregor/internal/config/setting"
 	"gregor/log"
+	"gregor/log/diskroom"
 	"gregor/log/vfs"
 )
 

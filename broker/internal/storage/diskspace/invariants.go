@@ -2,7 +2,7 @@ package diskspace
 
 import (
 	"gregor/internal/invariants"
-	"gregor/internal/logapi/diskroom"
+	"gregor/log/diskroom"
 )
 
 // assertBalanced checks that no entry has been ended twice, and that the sums agree with their parts.

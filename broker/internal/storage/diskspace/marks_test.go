@@ -3,7 +3,7 @@ package diskspace
 import (
 	"testing"
 
-	"gregor/broker/config"
+	"gregor/internal/config"
 )
 
 func TestMarks(t *testing.T) {

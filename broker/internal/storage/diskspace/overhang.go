@@ -6,8 +6,8 @@ import (
 	"path/filepath"
 	"time"
 
-	"gregor/broker/internal/core/setting"
 	"gregor/broker/internal/replication/replica"
+	"gregor/internal/config/setting"
 	"gregor/log"
 )
 

@@ -1,7 +1,7 @@
 package diskspace
 
 import (
-	"gregor/broker/config"
+	"gregor/internal/config"
 	"gregor/log/vfs"
 )
 

@@ -10,8 +10,8 @@ import (
 	"slices"
 	"strings"
 
-	"gregor/broker/config"
-	"gregor/broker/kraft"
+	"gregor/internal/config"
+	"gregor/internal/meta/kraft"
 	"gregor/log/vfs"
 )
 

@@ -10,7 +10,7 @@ import (
 	"testing"
 	"time"
 
-	"gregor/broker/kraft"
+	"gregor/internal/meta/kraft"
 	"gregor/log/logdir"
 	"gregor/log/vfs"
 	"gregor/log/vfs/crashfs"

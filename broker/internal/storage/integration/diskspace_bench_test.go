@@ -4,9 +4,9 @@ import (
 	"log/slog"
 	"testing"
 
-	"gregor/broker/config"
 	"gregor/broker/internal/replication/replica"
 	"gregor/broker/internal/storage/diskspace"
+	"gregor/internal/config"
 	"gregor/log/vfs"
 )
 

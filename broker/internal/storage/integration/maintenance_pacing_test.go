@@ -7,10 +7,10 @@ import (
 	"time"
 
 	"gregor/broker"
-	"gregor/broker/config"
 	"gregor/broker/internal/replication/replica"
 	"gregor/broker/internal/storage/maintenance"
 	"gregor/broker/internal/testkit/brokertest"
+	"gregor/internal/config"
 	"gregor/log"
 )
 

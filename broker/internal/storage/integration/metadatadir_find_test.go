@@ -10,10 +10,10 @@ import (
 	"time"
 
 	"gregor/broker"
-	"gregor/broker/config"
 	"gregor/broker/internal/testkit/brokertest"
 	"gregor/broker/internal/testkit/kafkatest"
-	"gregor/broker/meta"
+	"gregor/internal/config"
+	"gregor/internal/meta"
 	"gregor/log/logdir"
 )
 

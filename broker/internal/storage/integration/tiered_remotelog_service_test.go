@@ -18,7 +18,7 @@ import (
 	"gregor/broker/internal/tiered/objectstore"
 	"gregor/broker/internal/tiered/owner"
 	"gregor/broker/internal/tiered/remotelog"
-	"gregor/broker/meta"
+	"gregor/internal/meta"
 	"gregor/internal/testkit/waittest"
 )
 

@@ -19,7 +19,6 @@ import (
 	"gregor/broker/internal/testkit/tieredtest"
 	"gregor/broker/internal/tiered/layout"
 	"gregor/broker/internal/tiered/objectstore"
-	"gregor/broker/peers"
 	"gregor/internal/problem"
 	"gregor/internal/protocol"
 	"gregor/internal/testkit/waittest"
@@ -27,9 +26,9 @@ import (
 
 func scrub(b *brokertest.Broker) (result protocol.ScrubResult) {
 	c := b.Dial()
-	question := &peers.QuestionRequest{Name: string(protocol.Scrub), Body: fmt.Appendf(nil, `{"id": %q}`, rand.Text())}
+	question := &protocol.QuestionRequest{Name: string(protocol.Scrub), Body: fmt.Appendf(nil, `{"id": %q}`, rand.Text())}
 	for !result.Done {
-		response := kafkatest.Do[*peers.QuestionResponse](c, 0, question)
+		response := kafkatest.Do[*protocol.QuestionResponse](c, 0, question)
 		brokertest.Must(b.T, kerr.ErrorForCode(response.ErrorCode), json.Unmarshal(response.Body, &result))
 	}
 	return result

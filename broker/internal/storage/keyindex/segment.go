@@ -10,9 +10,9 @@ import (
 	"sync/atomic"
 	"time"
 
-	"gregor/internal/logapi/diskroom"
-	"gregor/internal/logapi/diskturn"
 	"gregor/log"
+	"gregor/log/diskroom"
+	"gregor/log/diskturn"
 	"gregor/log/vfs"
 )
 

@@ -7,9 +7,9 @@ import (
 	"math"
 	"slices"
 
-	"gregor/internal/logapi/diskturn"
 	"gregor/log"
 	"gregor/log/batch"
+	"gregor/log/diskturn"
 )
 
 const (

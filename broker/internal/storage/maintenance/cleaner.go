@@ -11,9 +11,9 @@ import (
 	"sync"
 	"time"
 
-	"gregor/broker/config"
 	"gregor/broker/internal/core/jobs"
 	"gregor/broker/internal/replication/replica"
+	"gregor/internal/config"
 	"gregor/internal/limits/pacing"
 	"gregor/internal/problem"
 	"gregor/log"

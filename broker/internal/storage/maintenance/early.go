@@ -4,9 +4,9 @@ import (
 	"context"
 	"time"
 
-	"gregor/broker/config"
-	"gregor/broker/internal/core/setting"
 	"gregor/broker/internal/replication/replica"
+	"gregor/internal/config"
+	"gregor/internal/config/setting"
 	"gregor/log"
 )
 

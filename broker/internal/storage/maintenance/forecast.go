@@ -7,8 +7,8 @@ import (
 	"sync"
 	"time"
 
-	"gregor/broker/config"
 	"gregor/broker/internal/replication/replica"
+	"gregor/internal/config"
 	"gregor/log"
 )
 

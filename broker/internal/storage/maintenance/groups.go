@@ -4,8 +4,8 @@ import (
 	"context"
 	"math"
 
-	"gregor/broker/config"
 	"gregor/broker/internal/replication/replica"
+	"gregor/internal/config"
 	"gregor/log"
 )
 

@@ -3,8 +3,8 @@ package maintenance
 import (
 	"math"
 
-	"gregor/broker/config"
 	"gregor/broker/internal/replication/replica"
+	"gregor/internal/config"
 	"gregor/log"
 )
 

@@ -7,9 +7,9 @@ import (
 	"slices"
 	"time"
 
-	"gregor/broker/config"
-	"gregor/broker/internal/core/setting"
 	"gregor/broker/internal/replication/replica"
+	"gregor/internal/config"
+	"gregor/internal/config/setting"
 	"gregor/log"
 )
 

@@ -3,9 +3,9 @@ package maintenance
 import (
 	"sync"
 
-	"gregor/broker/config"
-	"gregor/broker/internal/core/systemtopic"
 	"gregor/broker/internal/replication/replica"
+	"gregor/internal/config"
+	"gregor/internal/config/systemtopic"
 )
 
 // SetPaused pauses or resumes retention and compaction. While the broker's defaults and the overrides of topics are

@@ -3,8 +3,8 @@ package maintenance
 import (
 	"time"
 
-	"gregor/broker/internal/core/schedule"
 	"gregor/broker/internal/replication/replica"
+	"gregor/internal/config/schedule"
 	"gregor/log"
 )
 

@@ -8,10 +8,10 @@ import (
 	"strings"
 	"time"
 
-	"gregor/broker/config"
 	"gregor/broker/internal/core/jobs"
-	"gregor/broker/internal/core/setting"
 	"gregor/broker/internal/replication/replica"
+	"gregor/internal/config"
+	"gregor/internal/config/setting"
 	"gregor/internal/files/osfile"
 	"gregor/internal/files/spare"
 	"gregor/internal/limits/backoff"

@@ -5,9 +5,9 @@ import (
 	"log/slog"
 	"testing"
 
-	"gregor/broker/config"
-	"gregor/broker/controller"
+	"gregor/broker/internal/core/controller"
 	"gregor/broker/internal/replication/replica"
+	"gregor/internal/config"
 	"gregor/log/logdir"
 	"gregor/log/vfs/crashfs"
 )

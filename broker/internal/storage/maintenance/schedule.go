@@ -8,9 +8,9 @@ import (
 	"time"
 	"weak"
 
-	"gregor/broker/config"
-	"gregor/broker/internal/core/schedule"
 	"gregor/broker/internal/replication/replica"
+	"gregor/internal/config"
+	"gregor/internal/config/schedule"
 	"gregor/log"
 	"gregor/log/logdir"
 )

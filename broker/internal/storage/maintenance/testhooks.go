@@ -4,8 +4,8 @@ import (
 	"context"
 	"time"
 
-	"gregor/broker/config"
 	"gregor/broker/internal/replication/replica"
+	"gregor/internal/config"
 )
 
 // Only the tests of the area use this file. They run in a package of their own, so it cannot be an export_test.go.

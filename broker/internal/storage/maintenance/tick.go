@@ -4,8 +4,8 @@ import (
 	"context"
 	"time"
 
-	"gregor/broker/config"
 	"gregor/broker/internal/replication/replica"
+	"gregor/internal/config"
 )
 
 // maxTickInterval applies when no topic sets flush.ms. Ticks also expire idle producers and snapshot producer state.

@@ -10,12 +10,12 @@ import (
 	"time"
 
 	"gregor/broker/internal/core/jobs"
-	"gregor/broker/internal/core/systemtopic"
 	"gregor/broker/internal/replication/replica"
+	"gregor/internal/config/systemtopic"
 	"gregor/internal/files/spare"
 	"gregor/internal/invariants"
-	"gregor/internal/logapi/diskroom"
-	"gregor/internal/logapi/erasure"
+	"gregor/log/diskroom"
+	"gregor/log/erasure"
 )
 
 // Retention deletes whole segments, so a trim that ends inside one leaves records there. If that is the active segment,

@@ -10,10 +10,10 @@ import (
 	"strings"
 	"time"
 
-	"gregor/broker/controller"
 	"gregor/broker/internal/core/cluster"
+	"gregor/broker/internal/core/controller"
 	"gregor/broker/internal/core/decision"
-	"gregor/broker/meta"
+	"gregor/internal/meta"
 	"gregor/log/logdir"
 	"gregor/log/vfs"
 )

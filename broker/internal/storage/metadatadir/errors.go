@@ -6,7 +6,7 @@ import (
 	"strings"
 
 	"gregor/broker/internal/core/decision"
-	"gregor/broker/meta"
+	"gregor/internal/meta"
 )
 
 // LostError says that the metadata is in none of the directories, although it has existed.

@@ -8,8 +8,8 @@ import (
 	"slices"
 	"time"
 
-	"gregor/broker/config"
-	"gregor/broker/meta"
+	"gregor/internal/config"
+	"gregor/internal/meta"
 	"gregor/log/vfs"
 )
 

@@ -5,7 +5,7 @@ import (
 	"path/filepath"
 
 	"gregor/broker/internal/core/stamp"
-	"gregor/internal/files/atomicfile"
+	"gregor/log/atomicfile"
 	"gregor/log/logdir"
 	"gregor/log/vfs"
 )

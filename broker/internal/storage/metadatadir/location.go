@@ -10,7 +10,7 @@ import (
 	"path/filepath"
 	"strings"
 
-	"gregor/broker/meta"
+	"gregor/internal/meta"
 	"gregor/log/vfs"
 )
 

@@ -6,8 +6,8 @@ import (
 	"fmt"
 	"strings"
 
-	"gregor/broker/meta"
-	"gregor/broker/metamove"
+	"gregor/broker/internal/storage/metamove"
+	"gregor/internal/meta"
 )
 
 const (

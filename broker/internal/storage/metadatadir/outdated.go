@@ -5,10 +5,10 @@ import (
 	"fmt"
 	"strings"
 
-	"gregor/broker/controller"
+	"gregor/broker/internal/core/controller"
 	"gregor/broker/internal/storage/handover"
-	"gregor/broker/kraft"
-	"gregor/broker/meta"
+	"gregor/internal/meta"
+	"gregor/internal/meta/kraft"
 	"gregor/log/vfs"
 )
 

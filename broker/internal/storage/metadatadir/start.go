@@ -4,8 +4,8 @@ import (
 	"fmt"
 	"log/slog"
 
-	"gregor/broker/config"
-	"gregor/broker/meta"
+	"gregor/internal/config"
+	"gregor/internal/meta"
 	"gregor/log/vfs"
 )
 

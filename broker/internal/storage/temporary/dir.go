@@ -7,10 +7,10 @@ import (
 	"path/filepath"
 	"strings"
 
-	"gregor/broker/config"
-	"gregor/broker/internal/core/boltfile"
-	"gregor/broker/internal/core/setting"
-	"gregor/broker/meta"
+	"gregor/internal/config"
+	"gregor/internal/config/setting"
+	"gregor/internal/meta"
+	"gregor/internal/meta/boltfile"
 	"gregor/log/vfs"
 )
 

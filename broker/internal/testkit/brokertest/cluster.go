@@ -10,7 +10,7 @@ import (
 	"testing"
 
 	"gregor/broker"
-	"gregor/broker/controller"
+	"gregor/broker/internal/core/controller"
 	"gregor/broker/internal/testkit/kafkatest"
 	"gregor/internal/testkit/waittest"
 )

@@ -10,7 +10,7 @@ import (
 	"gregor/broker/internal/core/metatree"
 	"gregor/broker/internal/replication/replica"
 	"gregor/broker/internal/testkit/kafkatest"
-	"gregor/broker/meta"
+	"gregor/internal/meta"
 	"gregor/internal/testkit/waittest"
 )
 

@@ -7,7 +7,7 @@ import (
 	"testing"
 
 	"gregor/broker/internal/quorum/state"
-	"gregor/broker/meta"
+	"gregor/internal/meta"
 )
 
 // Lagging is a session whose copy of the metadata can fall behind, like that of a node of the built-in quorum.

@@ -7,7 +7,7 @@ import (
 	"gregor/broker"
 	"gregor/broker/internal/core/metatree"
 	"gregor/broker/internal/core/testhook"
-	"gregor/broker/meta"
+	"gregor/internal/meta"
 )
 
 // StartControlled starts a standalone broker that also accepts the requests of a controller, which the test plays. Its

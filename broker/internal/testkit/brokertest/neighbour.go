@@ -5,7 +5,7 @@ import (
 	"strconv"
 
 	"gregor/broker/internal/core/cluster"
-	"gregor/broker/meta"
+	"gregor/internal/meta"
 )
 
 // Neighbour is the id that tests give to a second broker.

@@ -3,10 +3,10 @@ package brokertest
 import (
 	"fmt"
 
-	"gregor/broker/controller"
 	"gregor/broker/internal/core/cluster"
+	"gregor/broker/internal/core/controller"
 	"gregor/broker/internal/replication/replica"
-	"gregor/broker/meta"
+	"gregor/internal/meta"
 )
 
 // Part returns the part of type T of a started broker.

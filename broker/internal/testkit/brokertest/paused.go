@@ -8,7 +8,7 @@ import (
 	"gregor/broker/internal/controlplane/membership"
 	"gregor/broker/internal/core/metatree"
 	"gregor/broker/internal/core/testhook"
-	"gregor/broker/meta"
+	"gregor/internal/meta"
 	"gregor/internal/testkit/waittest"
 )
 

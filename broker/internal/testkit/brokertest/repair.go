@@ -4,8 +4,8 @@ import (
 	"testing"
 
 	"gregor/broker"
-	"gregor/broker/config"
 	"gregor/broker/internal/offline/unblock"
+	"gregor/internal/config"
 	"gregor/internal/protocol"
 )
 

@@ -4,9 +4,9 @@ import (
 	"slices"
 
 	"gregor/broker"
-	"gregor/broker/config"
 	"gregor/broker/internal/server/dynconfig"
-	"gregor/broker/meta"
+	"gregor/internal/config"
+	"gregor/internal/meta"
 )
 
 // Settings returns the broker's current settings.

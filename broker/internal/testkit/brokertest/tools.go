@@ -1,6 +1,6 @@
 package brokertest
 
-import "gregor/broker/meta"
+import "gregor/internal/meta"
 
 // ToolTopic creates a topic as Kafka's tools before 2.8 do. Replicas are JSON, such as `"0":[7],"1":[0]`.
 func ToolTopic(name, replicas string) meta.Op {

@@ -9,7 +9,7 @@ import (
 	"testing"
 	"time"
 
-	"gregor/broker/meta"
+	"gregor/internal/meta"
 )
 
 // ZooKeeper stands in for a ZooKeeper server: it is a local tree that several brokers share through sessions.

@@ -13,9 +13,9 @@ import (
 
 	"gregor/broker"
 	"gregor/broker/internal/replication/replica"
+	"gregor/broker/internal/server/twophase"
 	"gregor/broker/internal/testkit/brokertest"
 	"gregor/broker/internal/testkit/kafkatest"
-	"gregor/broker/twophase"
 	"gregor/internal/testkit/waittest"
 	"gregor/log/batch"
 	"gregor/wire"

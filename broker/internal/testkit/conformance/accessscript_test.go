@@ -12,10 +12,10 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"gregor/broker/internal/core/peers"
+	"gregor/broker/internal/server/twophase"
 	"gregor/broker/internal/testkit/brokertest"
 	"gregor/broker/internal/testkit/kafkatest"
-	"gregor/broker/peers"
-	"gregor/broker/twophase"
 	"gregor/internal/testkit/waittest"
 	"gregor/log/batch"
 )

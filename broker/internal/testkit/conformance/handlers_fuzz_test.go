@@ -14,12 +14,12 @@ import (
 	"gregor/broker"
 	"gregor/broker/internal/controlplane/controlapi"
 	"gregor/broker/internal/core/api"
+	"gregor/broker/internal/core/peers"
 	"gregor/broker/internal/core/testhook"
 	"gregor/broker/internal/replication/replica"
+	"gregor/broker/internal/server/twophase"
 	"gregor/broker/internal/testkit/brokertest"
 	"gregor/broker/internal/testkit/kafkatest"
-	"gregor/broker/peers"
-	"gregor/broker/twophase"
 	"gregor/wire"
 )
 

@@ -10,8 +10,8 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"gregor/broker/internal/server/twophase"
 	"gregor/broker/internal/testkit/kafkatest"
-	"gregor/broker/twophase"
 	"gregor/internal/testkit/waittest"
 	"gregor/log/batch"
 )

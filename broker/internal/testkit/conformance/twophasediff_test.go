@@ -8,8 +8,8 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"gregor/broker/internal/server/twophase"
 	"gregor/broker/internal/testkit/kafkatest"
-	"gregor/broker/twophase"
 	"gregor/log/batch"
 )
 

@@ -8,7 +8,7 @@ import (
 
 	"gregor/broker/internal/storage/handover"
 	"gregor/broker/internal/testkit/brokertest"
-	"gregor/broker/meta"
+	"gregor/internal/meta"
 	"gregor/log/vfs"
 )
 

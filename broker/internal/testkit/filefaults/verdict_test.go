@@ -22,8 +22,8 @@ import (
 	"gregor/broker/internal/core/health"
 	"gregor/broker/internal/testkit/brokertest"
 	"gregor/broker/internal/testkit/kafkatest"
-	"gregor/broker/peers"
 	"gregor/internal/problem"
+	"gregor/internal/protocol"
 	"gregor/internal/testkit/waittest"
 )
 
@@ -186,10 +186,10 @@ func (s *scene) checkGroup(client *kgo.Client) error {
 // scrub stands in for the background pass, which finds changed bytes in the segments that a start does not read.
 func (s *scene) scrub() {
 	c := s.Brokers[victim].Dial()
-	question := &peers.QuestionRequest{Name: "scrub.check", Body: fmt.Appendf(nil, `{"id": %q}`, rand.Text())}
+	question := &protocol.QuestionRequest{Name: "scrub.check", Body: fmt.Appendf(nil, `{"id": %q}`, rand.Text())}
 	var result struct{ Done bool }
 	for !result.Done {
-		resp := kafkatest.Do[*peers.QuestionResponse](c, 0, question)
+		resp := kafkatest.Do[*protocol.QuestionResponse](c, 0, question)
 		brokertest.Must(s.T, kerr.ErrorForCode(resp.ErrorCode), json.Unmarshal(resp.Body, &result))
 	}
 }

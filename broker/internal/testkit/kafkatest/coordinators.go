@@ -5,7 +5,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"gregor/broker/twophase"
+	"gregor/broker/internal/server/twophase"
 )
 
 // Coordinator sends FindCoordinator for one key, and returns the broker, its address and the error code.

@@ -9,7 +9,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"gregor/broker/quota"
+	"gregor/internal/limits/quota"
 )
 
 // More types of configuration resources.

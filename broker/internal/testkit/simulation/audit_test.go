@@ -7,7 +7,7 @@ import (
 	"testing"
 	"time"
 
-	"gregor/internal/logapi/tierlog"
+	"gregor/log/tierlog"
 )
 
 func TestALossExcusesOnlyAnEarlierTail(t *testing.T) {

@@ -11,7 +11,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kgo"
 
-	"gregor/internal/logapi/tierlog"
+	"gregor/log/tierlog"
 )
 
 const (

@@ -8,7 +8,7 @@ import (
 	"strconv"
 	"strings"
 
-	"gregor/broker/config"
+	"gregor/internal/config"
 	"gregor/internal/protocol/topickey"
 )
 

@@ -13,8 +13,8 @@ import (
 	"strings"
 	"testing"
 
-	"gregor/broker/config"
-	"gregor/broker/internal/core/setting"
+	"gregor/internal/config"
+	"gregor/internal/config/setting"
 	"gregor/internal/testkit/seedtest"
 )
 

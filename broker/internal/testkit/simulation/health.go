@@ -9,7 +9,6 @@ import (
 	"strings"
 	"time"
 
-	"gregor/broker/peers"
 	"gregor/internal/problem"
 	"gregor/internal/protocol"
 	"gregor/internal/testkit/readertest"
@@ -31,8 +30,8 @@ func (r *drawnRun) problems() (problem.List, error) {
 		return nil, err
 	}
 	node := r.admin.anyNode()
-	req := &peers.QuestionRequest{Name: string(protocol.ClusterProblems), Body: scope}
-	resp, err := ask[*peers.QuestionResponse](r.ctx, r.admin, node, auditTimeout, req)
+	req := &protocol.QuestionRequest{Name: string(protocol.ClusterProblems), Body: scope}
+	resp, err := ask[*protocol.QuestionResponse](r.ctx, r.admin, node, auditTimeout, req)
 	if err != nil {
 		return nil, err
 	}
@@ -58,8 +57,8 @@ func (r *drawnRun) reopenDrained() {
 	r.journal.printf("let automatic moves use the brokers %v", order.End)
 	body, err := json.Marshal(order)
 	r.check(err)
-	req := &peers.QuestionRequest{Name: string(protocol.OrderMoves), Body: body}
-	attempt(r, r.runningNode(), req, func(resp *peers.QuestionResponse) int16 { return resp.ErrorCode })
+	req := &protocol.QuestionRequest{Name: string(protocol.OrderMoves), Body: body}
+	attempt(r, r.runningNode(), req, func(resp *protocol.QuestionResponse) int16 { return resp.ErrorCode })
 }
 
 // checkLossReported requires that health tells of the records that a topic has lost.

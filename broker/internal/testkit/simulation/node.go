@@ -23,7 +23,7 @@ import (
 	"gregor/broker/internal/replication/replica"
 	"gregor/broker/internal/testkit/simnet"
 	"gregor/broker/internal/tiered/objectstore"
-	"gregor/broker/meta"
+	"gregor/internal/meta"
 	"gregor/log/vfs/crashfs"
 )
 

@@ -8,7 +8,7 @@ import (
 	"slices"
 	"time"
 
-	"gregor/broker/internal/core/systemtopic"
+	"gregor/internal/config/systemtopic"
 	"gregor/internal/testkit/apptest"
 	"gregor/internal/testkit/readertest"
 	"gregor/log/batch"

@@ -10,10 +10,10 @@ import (
 	"regexp"
 	"time"
 
-	"gregor/broker/config"
 	"gregor/broker/internal/backup/restore"
 	"gregor/broker/internal/tiered/objectstore"
-	"gregor/broker/meta"
+	"gregor/internal/config"
+	"gregor/internal/meta"
 )
 
 // restore fills the disk of one node from a store that still fails, and gets late requests of the old cluster.

@@ -6,8 +6,8 @@ import (
 	"fmt"
 	"testing"
 
-	"gregor/broker/internal/core/setting"
 	"gregor/broker/internal/tiered/owner"
+	"gregor/internal/config/setting"
 	"gregor/internal/testkit/seedtest"
 )
 

@@ -8,10 +8,10 @@ import (
 	"strings"
 	"time"
 
-	"gregor/broker/internal/core/setting"
 	"gregor/broker/internal/tiered/objectstore"
-	"gregor/internal/logapi/diskroom"
-	"gregor/internal/logapi/diskturn"
+	"gregor/internal/config/setting"
+	"gregor/log/diskroom"
+	"gregor/log/diskturn"
 	"gregor/log/vfs"
 )
 

@@ -13,7 +13,7 @@ import (
 
 	"github.com/minio/minio-go/v7/pkg/credentials"
 
-	"gregor/broker/internal/core/setting"
+	"gregor/internal/config/setting"
 	"gregor/internal/files/textfile"
 )
 

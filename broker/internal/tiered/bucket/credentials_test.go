@@ -13,8 +13,8 @@ import (
 
 	"github.com/minio/minio-go/v7/pkg/credentials"
 
-	"gregor/broker/internal/core/setting"
 	"gregor/broker/internal/tiered/objectstore"
+	"gregor/internal/config/setting"
 )
 
 // clearEnvironment keeps the tests away from the credentials and the metadata services of the machine.

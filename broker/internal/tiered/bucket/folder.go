@@ -15,8 +15,8 @@ import (
 
 	"gregor/broker/internal/tiered/objectstore"
 	"gregor/internal/files/ownership"
-	"gregor/internal/logapi/diskroom"
-	"gregor/internal/logapi/diskturn"
+	"gregor/log/diskroom"
+	"gregor/log/diskturn"
 	"gregor/log/vfs"
 )
 

@@ -16,7 +16,7 @@ import (
 	"time"
 
 	"gregor/broker/internal/tiered/objectstore"
-	"gregor/internal/logapi/diskroom"
+	"gregor/log/diskroom"
 	"gregor/log/vfs"
 )
 

@@ -11,7 +11,7 @@ import (
 	"github.com/minio/minio-go/v7/pkg/s3utils"
 	"github.com/minio/minio-go/v7/pkg/signer"
 
-	"gregor/broker/internal/core/setting"
+	"gregor/internal/config/setting"
 )
 
 const defaultRegion = "us-east-1"

@@ -12,8 +12,8 @@ import (
 	"github.com/minio/minio-go/v7/pkg/credentials"
 	"github.com/minio/minio-go/v7/pkg/signer"
 
-	"gregor/broker/internal/core/setting"
 	"gregor/broker/internal/tiered/objectstore"
+	"gregor/internal/config/setting"
 )
 
 func fail(w http.ResponseWriter, status int, code string) {

@@ -21,9 +21,9 @@ import (
 	"github.com/johannesboyne/gofakes3"
 	"github.com/johannesboyne/gofakes3/backend/s3mem"
 
-	"gregor/broker/config"
-	"gregor/broker/internal/core/setting"
 	"gregor/broker/internal/tiered/objectstore"
+	"gregor/internal/config"
+	"gregor/internal/config/setting"
 	"gregor/internal/testkit/certtest"
 )
 

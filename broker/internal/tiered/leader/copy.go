@@ -13,7 +13,7 @@ import (
 	"gregor/broker/internal/tiered/plan"
 	"gregor/broker/internal/tiered/segments"
 	"gregor/internal/limits/backoff"
-	"gregor/internal/logapi/tierlog"
+	"gregor/log/tierlog"
 )
 
 const (

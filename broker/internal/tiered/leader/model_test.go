@@ -14,8 +14,8 @@ import (
 	"gregor/broker/internal/tiered/objectstore"
 	"gregor/broker/internal/tiered/plan"
 	"gregor/broker/internal/tiered/segments"
-	"gregor/internal/logapi/tierlog"
 	"gregor/log"
+	"gregor/log/tierlog"
 )
 
 // record is stored as its time, which is unique.

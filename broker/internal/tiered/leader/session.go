@@ -11,7 +11,7 @@ import (
 	"gregor/broker/internal/tiered/objectstore"
 	"gregor/broker/internal/tiered/plan"
 	"gregor/broker/internal/tiered/segments"
-	"gregor/internal/logapi/tierlog"
+	"gregor/log/tierlog"
 )
 
 // ErrEnded means that the leadership of a Session has ended, or that tiered storage was turned on or off.

@@ -11,7 +11,7 @@ import (
 	"gregor/broker/internal/core/metatree"
 	"gregor/broker/internal/core/relay"
 	"gregor/broker/internal/tiered/segments"
-	"gregor/broker/meta"
+	"gregor/internal/meta"
 )
 
 // The controller leaves a tombstone for tiered storage when it deletes a topic, and removes it once every coordinator

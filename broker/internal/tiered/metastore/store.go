@@ -5,14 +5,14 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kerr"
 
-	"gregor/broker/config"
 	"gregor/broker/internal/coordinator"
 	"gregor/broker/internal/core/kafkaerr"
 	"gregor/broker/internal/core/relay"
-	"gregor/broker/internal/core/systemtopic"
 	"gregor/broker/internal/replication/replica"
 	"gregor/broker/internal/tiered/segments"
-	"gregor/broker/meta"
+	"gregor/internal/config"
+	"gregor/internal/config/systemtopic"
+	"gregor/internal/meta"
 	"gregor/internal/problem/advice"
 )
 

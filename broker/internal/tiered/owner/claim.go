@@ -11,7 +11,7 @@ import (
 
 	"gregor/broker/internal/core/metatree"
 	"gregor/broker/internal/tiered/objectstore"
-	"gregor/broker/meta"
+	"gregor/internal/meta"
 )
 
 // errNoMarker is a wrong setting for a node that is new to the store, and an outage for one that has used it.

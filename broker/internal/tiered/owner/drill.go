@@ -8,9 +8,9 @@ import (
 	"fmt"
 	"slices"
 
-	"gregor/broker/config"
 	"gregor/broker/internal/tiered/objectstore"
-	"gregor/broker/meta"
+	"gregor/internal/config"
+	"gregor/internal/meta"
 )
 
 // A drill is a broker that gregor backup restore --read-only has made. It reads the store of a cluster that may still

@@ -11,8 +11,8 @@ import (
 	"time"
 
 	"gregor/broker/internal/tiered/objectstore"
-	"gregor/broker/meta"
 	"gregor/internal/limits/backoff"
+	"gregor/internal/meta"
 )
 
 // A copy of a data directory has the cluster's token too. The generation tells that it is out of date. It is raised

@@ -10,10 +10,10 @@ import (
 	"sync/atomic"
 	"time"
 
-	"gregor/broker/internal/core/setting"
 	"gregor/broker/internal/tiered/objectstore"
-	"gregor/broker/meta"
+	"gregor/internal/config/setting"
 	"gregor/internal/limits/backoff"
+	"gregor/internal/meta"
 )
 
 const (

@@ -15,12 +15,12 @@ import (
 	"time"
 
 	"gregor/broker/internal/core/metatree"
-	"gregor/broker/internal/core/setting"
 	"gregor/broker/internal/testkit/memstore"
 	"gregor/broker/internal/tiered/bucket"
 	"gregor/broker/internal/tiered/layout"
 	"gregor/broker/internal/tiered/objectstore"
-	"gregor/broker/meta"
+	"gregor/internal/config/setting"
+	"gregor/internal/meta"
 	"gregor/log/vfs"
 )
 

@@ -3,7 +3,7 @@ package owner
 import (
 	"time"
 
-	"gregor/broker/internal/core/setting"
+	"gregor/internal/config/setting"
 )
 
 // schedule says how often a Guard reads and writes its objects.

@@ -11,10 +11,10 @@ import (
 	"time"
 
 	"gregor/broker/internal/core/metatree"
-	"gregor/broker/internal/core/setting"
 	"gregor/broker/internal/testkit/memstore"
 	"gregor/broker/internal/tiered/layout"
 	"gregor/broker/internal/tiered/objectstore"
+	"gregor/internal/config/setting"
 )
 
 // withBucket runs a test on virtual time, with the schedule of a bucket.

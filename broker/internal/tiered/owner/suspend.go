@@ -6,7 +6,7 @@ import (
 	"errors"
 	"fmt"
 
-	"gregor/broker/meta"
+	"gregor/internal/meta"
 )
 
 // A cluster that knows that it may be a copy negates the generation in its metadata. It is then behind the store, like

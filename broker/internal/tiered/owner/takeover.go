@@ -6,8 +6,8 @@ import (
 	"fmt"
 	"time"
 
-	"gregor/broker/internal/core/setting"
 	"gregor/broker/internal/tiered/objectstore"
+	"gregor/internal/config/setting"
 	"gregor/internal/limits/backoff"
 )
 

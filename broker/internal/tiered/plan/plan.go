@@ -5,8 +5,8 @@ import (
 	"slices"
 
 	"gregor/broker/internal/tiered/segments"
-	"gregor/internal/logapi/tierlog"
 	"gregor/log"
+	"gregor/log/tierlog"
 )
 
 // Local is the leader's log and its topic's settings at one moment. Times are in Unix milliseconds.

@@ -9,8 +9,8 @@ import (
 	"testing/synctest"
 	"time"
 
-	"gregor/broker/internal/core/setting"
 	"gregor/broker/internal/testkit/memstore"
+	"gregor/internal/config/setting"
 	"gregor/log/vfs/faultfs"
 )
 

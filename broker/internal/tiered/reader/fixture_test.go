@@ -15,15 +15,15 @@ import (
 
 	"go.uber.org/goleak"
 
-	"gregor/broker/config"
-	"gregor/broker/internal/core/setting"
 	"gregor/broker/internal/replication/replica"
 	"gregor/broker/internal/testkit/memstore"
 	"gregor/broker/internal/tiered/layout"
 	"gregor/broker/internal/tiered/layout/layouttest"
 	"gregor/broker/internal/tiered/objectstore"
-	"gregor/internal/logapi/diskroom"
+	"gregor/internal/config"
+	"gregor/internal/config/setting"
 	"gregor/log/batch"
+	"gregor/log/diskroom"
 	"gregor/log/vfs"
 	"gregor/log/vfs/crashfs"
 	"gregor/log/vfs/faultfs"

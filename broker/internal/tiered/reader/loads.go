@@ -6,9 +6,9 @@ import (
 	"slices"
 	"time"
 
-	"gregor/broker/internal/core/setting"
 	"gregor/broker/internal/replication/replica"
 	"gregor/broker/internal/tiered/objectstore"
+	"gregor/internal/config/setting"
 	"gregor/log"
 )
 

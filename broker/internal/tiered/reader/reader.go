@@ -12,17 +12,17 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kerr"
 
-	"gregor/broker/config"
 	"gregor/broker/internal/core/loglimit"
-	"gregor/broker/internal/core/setting"
-	"gregor/broker/internal/core/throttle"
 	"gregor/broker/internal/replication/replica"
 	"gregor/broker/internal/tiered/layout"
 	"gregor/broker/internal/tiered/objectstore"
+	"gregor/internal/config"
+	"gregor/internal/config/setting"
 	"gregor/internal/files/osfile"
 	"gregor/internal/limits/lru"
-	"gregor/internal/logapi/diskroom"
+	"gregor/internal/limits/throttle"
 	"gregor/log"
+	"gregor/log/diskroom"
 	"gregor/log/vfs"
 )
 

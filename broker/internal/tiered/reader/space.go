@@ -11,8 +11,8 @@ import (
 	"time"
 
 	"gregor/broker/internal/core/loglimit"
-	"gregor/broker/internal/core/setting"
-	"gregor/internal/logapi/diskroom"
+	"gregor/internal/config/setting"
+	"gregor/log/diskroom"
 	"gregor/log/vfs"
 )
 

@@ -8,17 +8,17 @@ import (
 	"sync/atomic"
 	"time"
 
-	"gregor/broker/config"
 	"gregor/broker/internal/core/jobs"
-	"gregor/broker/internal/core/setting"
 	"gregor/broker/internal/replication/replica"
 	"gregor/broker/internal/storage/maintenance"
 	"gregor/broker/internal/tiered/leader"
 	"gregor/broker/internal/tiered/metastore"
 	"gregor/broker/internal/tiered/plan"
 	"gregor/broker/internal/tiered/segments"
-	"gregor/internal/logapi/tierlog"
+	"gregor/internal/config"
+	"gregor/internal/config/setting"
 	"gregor/log"
+	"gregor/log/tierlog"
 )
 
 // partition is a tiered replica for as long as its role stays the same. It implements leader.Log.

@@ -7,10 +7,8 @@ import (
 	"sync/atomic"
 	"time"
 
-	"gregor/broker/config"
 	"gregor/broker/internal/core/jobs"
 	"gregor/broker/internal/core/relay"
-	"gregor/broker/internal/core/setting"
 	"gregor/broker/internal/core/testhook"
 	"gregor/broker/internal/replication/replica"
 	"gregor/broker/internal/storage/copier"
@@ -19,6 +17,8 @@ import (
 	"gregor/broker/internal/tiered/metastore"
 	"gregor/broker/internal/tiered/objectstore"
 	"gregor/broker/internal/tiered/segments"
+	"gregor/internal/config"
+	"gregor/internal/config/setting"
 	"gregor/internal/limits/pacing"
 )
 

@@ -8,10 +8,10 @@ import (
 	"time"
 
 	"gregor/broker/internal/core/prose"
-	"gregor/broker/internal/core/setting"
 	"gregor/broker/internal/replication/replica"
 	"gregor/broker/internal/tiered/owner"
 	"gregor/broker/internal/tiered/reader"
+	"gregor/internal/config/setting"
 	"gregor/internal/problem"
 )
 

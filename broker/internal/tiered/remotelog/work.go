@@ -7,13 +7,13 @@ import (
 	"slices"
 	"time"
 
-	"gregor/broker/internal/core/setting"
 	"gregor/broker/internal/storage/copier"
 	"gregor/broker/internal/tiered/leader"
 	"gregor/broker/internal/tiered/metastore"
 	"gregor/broker/internal/tiered/segments"
-	"gregor/internal/logapi/tierlog"
+	"gregor/internal/config/setting"
 	"gregor/log"
+	"gregor/log/tierlog"
 )
 
 // The kinds of step.

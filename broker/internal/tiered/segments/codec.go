@@ -9,7 +9,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kbin"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"gregor/broker/controller"
+	"gregor/broker/internal/core/controller"
 	"gregor/log"
 )
 

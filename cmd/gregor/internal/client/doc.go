@@ -14,7 +14,7 @@
 //	registry   the connection to a schema registry
 //	rejection  the reasons for which brokers reject records
 //
-// Replicas are moved by the plans of gregor/internal/admin/placement, which the controller uses too:
+// Replicas are moved by the plans of gregor/internal/protocol/placement, which the controller uses too:
 //
 //	topology  reads the cluster
 //	reassign  carries a plan out

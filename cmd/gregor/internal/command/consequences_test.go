@@ -10,7 +10,6 @@ import (
 	"strings"
 	"testing"
 
-	"gregor/broker/config"
 	"gregor/cmd/gregor/internal/clitest"
 	"gregor/cmd/gregor/internal/clitest/embedtest"
 	"gregor/cmd/gregor/internal/command/apply"
@@ -19,6 +18,7 @@ import (
 	"gregor/cmd/gregor/internal/command/mirror"
 	"gregor/cmd/gregor/internal/command/topic"
 	"gregor/internal/admin/consequence"
+	"gregor/internal/config"
 )
 
 // dangerousValues has, for each key that can change at run time, a dangerous value and the settings that precede it.

@@ -18,8 +18,6 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"gregor/broker"
-	"gregor/broker/config"
-	"gregor/broker/peers"
 	"gregor/cmd/gregor/internal/client/topology"
 	"gregor/cmd/gregor/internal/clitest"
 	"gregor/cmd/gregor/internal/clitest/embedtest"
@@ -29,6 +27,8 @@ import (
 	"gregor/cmd/gregor/internal/command/produce"
 	"gregor/cmd/gregor/internal/command/topic"
 	"gregor/cmd/gregor/internal/term/terminal"
+	"gregor/internal/config"
+	"gregor/internal/protocol"
 	"gregor/wire"
 )
 
@@ -180,7 +180,7 @@ func (b olderBroker) Handle(ctx context.Context, req *wire.Request) wire.Reply {
 		if b.kafka {
 			r.ClientSoftwareName = "other"
 		}
-	case *peers.QuestionRequest:
+	case *protocol.QuestionRequest:
 		r.Name = strings.Replace(r.Name, "debug.", "unknown.", 1)
 	case *kmsg.MetadataRequest:
 		self := kmsg.MetadataResponseBroker{NodeID: 1, Host: "127.0.0.1", Port: int32(req.Conn.Local.(*net.TCPAddr).Port)}
@@ -193,7 +193,7 @@ func TestBundleOfOlderBrokers(t *testing.T) {
 	b := embedtest.StartBroker(t, "node.id=1")
 	for kafka, version := range map[bool]string{false: `"version"`, true: `"protocol_version"`} {
 		server, err := wire.New(wire.Config{
-			Handler: olderBroker{b, kafka}, NewBody: peers.NewBody,
+			Handler: olderBroker{b, kafka}, NewBody: newQuestion,
 			Supports: func(int16) (int16, int16, bool) { return 0, 99, true },
 		})
 		clitest.Check(t, err)

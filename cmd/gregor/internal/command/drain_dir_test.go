@@ -15,7 +15,7 @@ import (
 	"gregor/cmd/gregor/internal/command/configs"
 	"gregor/cmd/gregor/internal/command/health"
 	changes "gregor/internal/admin"
-	"gregor/internal/admin/placement"
+	"gregor/internal/protocol/placement"
 	"gregor/internal/testkit/seedtest"
 )
 

@@ -13,11 +13,11 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"gregor/broker/config"
-	"gregor/broker/peers"
 	"gregor/cmd/gregor/internal/clitest"
 	"gregor/cmd/gregor/internal/clitest/embedtest"
 	"gregor/cmd/gregor/internal/command/explain"
+	"gregor/internal/config"
+	"gregor/internal/protocol"
 	"gregor/wire"
 )
 
@@ -89,10 +89,18 @@ type handler func(context.Context, *wire.Request) wire.Reply
 
 func (h handler) Handle(ctx context.Context, req *wire.Request) wire.Reply { return h(ctx, req) }
 
+// newQuestion lets a server decode the one request that kmsg does not know.
+func newQuestion(key, _ int16) kmsg.Request {
+	if key == protocol.QuestionKey {
+		return new(protocol.QuestionRequest)
+	}
+	return nil
+}
+
 // serve returns the command, directed at a server with the given handler.
 func runServe(t *testing.T, h handler) clitest.Command {
 	s, err := wire.New(wire.Config{
-		Handler: h, NewBody: peers.NewBody, Supports: func(int16) (int16, int16, bool) { return 0, 99, true },
+		Handler: h, NewBody: newQuestion, Supports: func(int16) (int16, int16, bool) { return 0, 99, true },
 	})
 	clitest.Check(t, err)
 	addr, err := s.Listen("PLAINTEXT", "127.0.0.1:0")
@@ -126,11 +134,11 @@ func TestExplainApacheKafka(t *testing.T) {
 func TestExplainSilentBrokersAreNamed(t *testing.T) {
 	b := embedtest.StartBroker(t)
 	explain := runServe(t, func(ctx context.Context, req *wire.Request) wire.Reply {
-		if req.Key != peers.QuestionKey {
+		if req.Key != protocol.QuestionKey {
 			return b.Handle(ctx, req)
 		}
 		answer := `{"summary":["Nothing."],"silent_brokers":[{"broker":3,"reason":"the request timed out"}]}`
-		return wire.Reply{Body: wire.Message(&peers.QuestionResponse{Body: []byte(answer)})}
+		return wire.Reply{Body: wire.Message(&protocol.QuestionResponse{Body: []byte(answer)})}
 	})
 	if out, warnings, err := explain.Run("txn"); err != nil || out != "Nothing.\n" ||
 		!strings.Contains(warnings, "broker 3 did not answer") {

@@ -13,8 +13,8 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"gregor/broker/peers"
 	"gregor/cmd/gregor/internal/clitest"
+	"gregor/internal/protocol"
 )
 
 // denial is how a hosted service keeps a request from its customers.
@@ -96,7 +96,7 @@ func (p *hostedProxy) rewrite(response kmsg.Response) {
 	case *kmsg.ApiVersionsResponse:
 		r.UnknownTags = kmsg.Tags{}
 		r.ApiKeys = slices.DeleteFunc(r.ApiKeys, func(k kmsg.ApiVersionsResponseApiKey) bool {
-			return k.ApiKey == peers.QuestionKey || p.how == lacks && slices.Contains(p.denied, kmsg.Key(k.ApiKey))
+			return k.ApiKey == protocol.QuestionKey || p.how == lacks && slices.Contains(p.denied, kmsg.Key(k.ApiKey))
 		})
 		for i, k := range r.ApiKeys {
 			if k.ApiKey == kmsg.Fetch.Int16() {

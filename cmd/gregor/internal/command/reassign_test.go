@@ -22,7 +22,7 @@ import (
 	"gregor/cmd/gregor/internal/clitest/embedtest"
 	"gregor/cmd/gregor/internal/term/terminal"
 	changes "gregor/internal/admin"
-	"gregor/internal/admin/placement"
+	"gregor/internal/protocol/placement"
 	"gregor/internal/testkit/seedtest"
 	"gregor/internal/testkit/waittest"
 )

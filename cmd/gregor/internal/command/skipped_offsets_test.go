@@ -23,7 +23,7 @@ import (
 	"gregor/cmd/gregor/internal/command/queue"
 	"gregor/cmd/gregor/internal/command/topic"
 	"gregor/cmd/gregor/internal/term/terminal"
-	"gregor/internal/logapi/tierlog"
+	"gregor/log/tierlog"
 )
 
 // skipOffsets makes partition 0 of a topic skip 500,000,000 offsets, in the way that backup restore --topic does.

@@ -10,9 +10,9 @@ import (
 	"strings"
 
 	"gregor/broker"
-	"gregor/broker/config"
-	"gregor/internal/files/mounts"
+	"gregor/internal/config"
 	"gregor/log/logdir"
+	"gregor/log/mounts"
 )
 
 // CausedBySettings reports whether the settings are to blame for an error of Broker.Start. In doubt they are not: a

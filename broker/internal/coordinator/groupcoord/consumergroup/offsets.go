@@ -3,8 +3,8 @@ package consumergroup
 import (
 	"github.com/twmb/franz-go/pkg/kerr"
 
-	"gregor/broker/group"
 	"gregor/broker/internal/coordinator/groupcoord/assignor"
+	"gregor/broker/internal/coordinator/groupcoord/group"
 	"gregor/broker/internal/coordinator/groupcoord/memberset"
 )
 

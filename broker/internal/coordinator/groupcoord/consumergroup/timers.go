@@ -3,7 +3,7 @@ package consumergroup
 import (
 	"time"
 
-	"gregor/broker/group"
+	"gregor/broker/internal/coordinator/groupcoord/group"
 	"gregor/broker/internal/coordinator/groupcoord/grouphistory"
 )
 

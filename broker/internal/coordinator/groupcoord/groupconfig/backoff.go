@@ -5,7 +5,7 @@ import (
 	"strings"
 	"time"
 
-	"gregor/broker/config"
+	"gregor/internal/config"
 )
 
 // Backoff says how long a record that a share group has released waits before it is delivered again.

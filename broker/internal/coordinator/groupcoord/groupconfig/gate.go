@@ -4,8 +4,8 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 
 	"gregor/broker/internal/core/kafkaerr"
-	"gregor/broker/internal/core/setting"
 	"gregor/broker/internal/server/features"
+	"gregor/internal/config/setting"
 )
 
 // Cluster is what the cluster as a whole allows. The zero value allows everything.

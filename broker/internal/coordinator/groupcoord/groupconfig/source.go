@@ -4,9 +4,9 @@ import (
 	"strings"
 	"sync"
 
-	"gregor/broker/config"
 	"gregor/broker/internal/core/metanode"
-	"gregor/broker/internal/core/setting"
+	"gregor/internal/config"
+	"gregor/internal/config/setting"
 )
 
 // Source holds the configuration of every group. It is safe for concurrent use.

@@ -6,8 +6,8 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kbin"
 
-	"gregor/broker/group"
 	"gregor/broker/internal/coordinator/groupcoord/assignor"
+	"gregor/broker/internal/coordinator/groupcoord/group"
 )
 
 // valueVersion is the only version of every value.

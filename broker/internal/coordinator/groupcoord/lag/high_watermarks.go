@@ -6,8 +6,8 @@ import (
 
 	"gregor/broker/internal/core/cluster"
 	"gregor/broker/internal/replication/replica"
-	"gregor/internal/logapi/tierlog"
 	"gregor/log"
+	"gregor/log/tierlog"
 )
 
 // Listed is an offset that the leader of a partition has reported.

@@ -12,8 +12,8 @@ import (
 
 	"gregor/broker/internal/core/cluster"
 	"gregor/broker/internal/replication/replica"
-	"gregor/internal/logapi/tierlog"
 	"gregor/log/batch"
+	"gregor/log/tierlog"
 )
 
 // Position is a committed offset.

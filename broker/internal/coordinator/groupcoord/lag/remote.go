@@ -9,9 +9,9 @@ import (
 
 	"gregor/broker/internal/core/cluster"
 	"gregor/broker/internal/replication/replica"
-	"gregor/internal/logapi/tierlog"
 	"gregor/internal/protocol"
 	"gregor/log/logdir"
+	"gregor/log/tierlog"
 )
 
 // maxFetchedBytes limits what one measurement fetches from one broker. Fetch cannot return less than a whole batch.

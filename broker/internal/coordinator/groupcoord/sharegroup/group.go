@@ -6,11 +6,11 @@ import (
 	"slices"
 	"time"
 
-	"gregor/broker/config"
-	"gregor/broker/group"
 	"gregor/broker/internal/coordinator/groupcoord/assignor"
+	"gregor/broker/internal/coordinator/groupcoord/group"
 	"gregor/broker/internal/coordinator/groupcoord/grouphistory"
 	"gregor/broker/internal/coordinator/groupcoord/grouprecord"
+	"gregor/internal/config"
 )
 
 // never is the due time of a timer that is not running.

@@ -1,7 +1,7 @@
 package sharegroup
 
 import (
-	"gregor/broker/group"
+	"gregor/broker/internal/coordinator/groupcoord/group"
 	"gregor/broker/internal/coordinator/groupcoord/grouphistory"
 )
 

@@ -3,14 +3,14 @@ package streamsgroup
 import (
 	"time"
 
-	"gregor/broker/group"
 	"gregor/broker/internal/coordinator/groupcoord/assignor"
+	"gregor/broker/internal/coordinator/groupcoord/group"
 	"gregor/broker/internal/coordinator/groupcoord/grouphistory"
 	"gregor/broker/internal/coordinator/groupcoord/grouprecord"
 	"gregor/broker/internal/coordinator/groupcoord/memberset"
 	"gregor/broker/internal/coordinator/groupcoord/task"
 	"gregor/broker/internal/coordinator/groupcoord/topology"
-	"gregor/broker/internal/core/setting"
+	"gregor/internal/config/setting"
 )
 
 // Environment is what a group needs to know of the broker. Its methods must not block.

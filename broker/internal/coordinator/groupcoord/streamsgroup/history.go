@@ -1,7 +1,7 @@
 package streamsgroup
 
 import (
-	"gregor/broker/group"
+	"gregor/broker/internal/coordinator/groupcoord/group"
 	"gregor/broker/internal/coordinator/groupcoord/grouphistory"
 	"gregor/broker/internal/coordinator/groupcoord/grouprecord"
 	"gregor/broker/internal/coordinator/groupcoord/memberset"

@@ -3,7 +3,7 @@ package streamsgroup
 import (
 	"github.com/twmb/franz-go/pkg/kerr"
 
-	"gregor/broker/group"
+	"gregor/broker/internal/coordinator/groupcoord/group"
 	"gregor/broker/internal/coordinator/groupcoord/memberset"
 	"gregor/broker/internal/coordinator/groupcoord/task"
 )

@@ -8,7 +8,8 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kerr"
 
-	"gregor/broker/controller"
+	"gregor/broker/internal/core/controller"
+	"gregor/internal/config/systemtopic"
 )
 
 const (
@@ -38,7 +39,7 @@ func (t *Topology) CheckNames() *Problem {
 	}
 	var internal, malformed []string
 	for _, name := range t.NamedTopics() {
-		if controller.IsInternal(name) {
+		if systemtopic.IsInternal(name) {
 			internal = append(internal, name)
 		} else if len(malformed) < maxNamesInError && controller.CheckName(name) != nil {
 			malformed = append(malformed, fmt.Sprintf("%.255s", name))

@@ -15,8 +15,8 @@ import (
 	"gregor/broker/internal/core/prose"
 	"gregor/broker/internal/core/relay"
 	"gregor/broker/internal/operate/inspect/listing"
-	"gregor/broker/quota"
 	"gregor/internal/admin"
+	"gregor/internal/limits/quota"
 	"gregor/internal/protocol"
 )
 

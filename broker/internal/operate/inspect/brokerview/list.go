@@ -8,7 +8,7 @@ import (
 	"strconv"
 
 	"gregor/broker/internal/core/relay"
-	"gregor/broker/meta"
+	"gregor/internal/meta"
 )
 
 // State says whether a broker takes part in the cluster.

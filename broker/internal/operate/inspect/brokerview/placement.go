@@ -6,9 +6,9 @@ import (
 
 	"gregor/broker/internal/core/api"
 	"gregor/broker/internal/core/relay"
-	"gregor/broker/internal/core/systemtopic"
 	"gregor/broker/internal/operate/inspect/redundancy"
 	"gregor/broker/internal/replication/replica"
+	"gregor/internal/config/systemtopic"
 	"gregor/internal/problem"
 	"gregor/internal/problem/advice"
 )

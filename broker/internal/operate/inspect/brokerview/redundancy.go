@@ -3,8 +3,8 @@ package brokerview
 import (
 	"gregor/broker/internal/core/cluster"
 	"gregor/broker/internal/operate/inspect/redundancy"
-	planner "gregor/internal/admin/placement"
 	"gregor/internal/problem"
+	planner "gregor/internal/protocol/placement"
 )
 
 // newSurvey starts a survey of the registered brokers and the members of the quorum, which c must already have.

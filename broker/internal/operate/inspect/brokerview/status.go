@@ -5,7 +5,6 @@ import (
 	"context"
 	"time"
 
-	"gregor/broker/config"
 	"gregor/broker/internal/core/api"
 	"gregor/broker/internal/core/health"
 	"gregor/broker/internal/core/relay"
@@ -14,6 +13,7 @@ import (
 	"gregor/broker/internal/replication/replica"
 	"gregor/broker/internal/server/listeners"
 	"gregor/broker/internal/storage/diskspace"
+	"gregor/internal/config"
 	"gregor/internal/problem"
 	"gregor/internal/protocol"
 	"gregor/log/logdir"

@@ -11,7 +11,7 @@ import (
 	"gregor/broker/internal/core/api"
 	"gregor/broker/internal/core/relay"
 	"gregor/broker/internal/operate/inspect/listing"
-	"gregor/broker/peers"
+	"gregor/internal/protocol"
 )
 
 const (
@@ -152,7 +152,7 @@ type applicationNames map[string]string
 
 // ofClient makes one application of the brokers, which use several client ids among themselves.
 func (names applicationNames) ofClient(c *Client) string {
-	if c.Software == peers.SoftwareName && c.SoftwareVersion != "cli" || c.ClientID == "gregor-quorum" {
+	if c.Software == protocol.SoftwareName && c.SoftwareVersion != "cli" || c.ClientID == "gregor-quorum" {
 		return "gregor brokers"
 	}
 	return names.of(c.ClientID)

@@ -9,7 +9,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"gregor/broker/internal/core/api"
-	"gregor/broker/peers"
+	"gregor/internal/protocol"
 	"gregor/wire"
 )
 
@@ -62,7 +62,7 @@ func newClient(broker int32, c *wire.Connection) Client {
 func clip(text string) string { return strings.ToValidUTF8(text[:min(len(text), maxText)], "\uFFFD") }
 
 func requestName(key int16) string {
-	if key == peers.QuestionKey {
+	if key == protocol.QuestionKey {
 		return "Question"
 	}
 	return kmsg.NameForKey(key)

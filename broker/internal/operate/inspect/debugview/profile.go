@@ -12,7 +12,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 
 	"gregor/broker/internal/core/kafkaerr"
-	"gregor/broker/internal/core/setting"
+	"gregor/internal/config/setting"
 	"gregor/internal/limits/backoff"
 	"gregor/internal/protocol"
 )

@@ -6,7 +6,7 @@ import (
 	"sync"
 	"time"
 
-	"gregor/broker/group"
+	"gregor/broker/internal/coordinator/groupcoord/group"
 	"gregor/broker/internal/coordinator/groupcoord/grouphistory"
 	"gregor/broker/internal/coordinator/groupcoord/lag"
 	"gregor/broker/internal/core/prose"

@@ -6,8 +6,8 @@ import (
 	"slices"
 	"strings"
 
-	"gregor/broker/group"
 	"gregor/broker/internal/coordinator/groupcoord"
+	"gregor/broker/internal/coordinator/groupcoord/group"
 	"gregor/broker/internal/core/prose"
 )
 

@@ -6,8 +6,8 @@ import (
 	"sync"
 	"time"
 
-	"gregor/broker/group"
 	"gregor/broker/internal/coordinator/groupcoord"
+	"gregor/broker/internal/coordinator/groupcoord/group"
 	"gregor/broker/internal/coordinator/groupcoord/lag"
 	"gregor/broker/internal/core/api"
 	"gregor/broker/internal/core/relay"

@@ -5,7 +5,7 @@ import (
 	"testing"
 	"time"
 
-	"gregor/broker/group"
+	"gregor/broker/internal/coordinator/groupcoord/group"
 	"gregor/broker/internal/coordinator/groupcoord/grouphistory"
 	"gregor/broker/internal/operate/inspect/groupview"
 )

@@ -7,8 +7,8 @@ import (
 	"slices"
 	"time"
 
-	"gregor/broker/group"
 	"gregor/broker/internal/coordinator/groupcoord"
+	"gregor/broker/internal/coordinator/groupcoord/group"
 	"gregor/broker/internal/coordinator/groupcoord/lag"
 	"gregor/broker/internal/core/prose"
 	"gregor/broker/internal/core/relay"

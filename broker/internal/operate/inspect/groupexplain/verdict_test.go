@@ -9,8 +9,8 @@ import (
 	"time"
 	"unicode/utf8"
 
-	"gregor/broker/group"
 	"gregor/broker/internal/coordinator/groupcoord"
+	"gregor/broker/internal/coordinator/groupcoord/group"
 	"gregor/broker/internal/coordinator/groupcoord/grouphistory"
 	"gregor/broker/internal/operate/inspect/groupview"
 	"gregor/broker/internal/operate/inspect/txnview"

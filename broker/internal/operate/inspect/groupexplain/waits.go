@@ -5,7 +5,7 @@ import (
 	"slices"
 	"time"
 
-	"gregor/broker/group"
+	"gregor/broker/internal/coordinator/groupcoord/group"
 	"gregor/broker/internal/coordinator/groupcoord/lag"
 	"gregor/broker/internal/core/prose"
 	"gregor/broker/internal/operate/inspect/groupview"

@@ -16,7 +16,7 @@ import (
 	"gregor/broker/internal/core/prose"
 	"gregor/broker/internal/core/relay"
 	"gregor/broker/internal/replication/replica"
-	"gregor/internal/logapi/tierlog"
+	"gregor/log/tierlog"
 )
 
 // groupPatience is the time for reading the batch headers of one group.

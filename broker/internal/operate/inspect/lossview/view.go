@@ -7,7 +7,6 @@ import (
 	"sync"
 	"time"
 
-	"gregor/broker/controller"
 	"gregor/broker/internal/core/cluster"
 	"gregor/broker/internal/core/decision"
 	"gregor/broker/internal/core/health"
@@ -16,7 +15,8 @@ import (
 	"gregor/broker/internal/core/relay"
 	"gregor/broker/internal/replication/lostend"
 	"gregor/broker/internal/replication/replica"
-	"gregor/broker/meta"
+	"gregor/internal/config/systemtopic"
+	"gregor/internal/meta"
 	"gregor/internal/problem"
 	"gregor/internal/problem/advice"
 )
@@ -166,7 +166,7 @@ func (v *View) problemOf(reports []lostend.Report, groups []string) problem.Prob
 		p.Detail = "it concerns " + nameGroups(groups)
 	}
 	p.Fix = "check what was written just before that, produce it again, and then clear this report"
-	if controller.IsInternal(r.Topic) {
+	if systemtopic.IsInternal(r.Topic) {
 		p.Fix = "expect the coordinators to have older state, so that groups may get records again; then clear this report"
 	}
 	p.Command = advice.Command("repair", problem.RecordsLost.Name, "--topic="+r.Topic)

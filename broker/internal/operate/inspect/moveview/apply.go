@@ -14,7 +14,7 @@ import (
 	"gregor/broker/internal/operate/inspect/adminrelay"
 	"gregor/broker/internal/operate/inspect/brokerview"
 	"gregor/internal/admin"
-	"gregor/internal/admin/placement"
+	"gregor/internal/protocol/placement"
 )
 
 // Plan is a set of moves to start or to cancel.

@@ -11,7 +11,7 @@ import (
 	"gregor/broker/internal/operate/inspect/brokerview"
 	"gregor/broker/internal/operate/inspect/listing"
 	"gregor/internal/admin"
-	"gregor/internal/admin/placement"
+	"gregor/internal/protocol/placement"
 )
 
 // Move is a move with its progress, which is estimated from the sizes of the replicas.

@@ -14,7 +14,7 @@ import (
 	"gregor/broker/internal/core/relay"
 	"gregor/broker/internal/operate/inspect/adminrelay"
 	"gregor/internal/admin"
-	"gregor/internal/admin/placement"
+	"gregor/internal/protocol/placement"
 )
 
 // Target says where the replicas of some partitions should be. Exactly one of Replicas, Factor and AwayFrom is set.

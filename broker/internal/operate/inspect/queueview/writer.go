@@ -15,9 +15,9 @@ import (
 	"gregor/broker/internal/core/relay"
 	"gregor/broker/internal/operate/inspect/adminrelay"
 	"gregor/internal/admin"
-	"gregor/internal/admin/placement"
 	"gregor/internal/admin/queues"
 	"gregor/internal/limits/backoff"
+	"gregor/internal/protocol/placement"
 	"gregor/log/batch"
 )
 

@@ -20,8 +20,8 @@ import (
 	"gregor/broker/internal/security/audit"
 	"gregor/broker/internal/storage/committed"
 	"gregor/broker/internal/storage/keyindex"
-	"gregor/broker/quota"
 	"gregor/internal/limits/lru"
+	"gregor/internal/limits/quota"
 	"gregor/internal/protocol"
 	"gregor/internal/protocol/topickey"
 )

@@ -10,8 +10,8 @@ import (
 	"gregor/broker/internal/core/relay"
 	"gregor/broker/internal/operate/inspect/recordmatch"
 	"gregor/broker/internal/storage/committed"
-	"gregor/internal/logapi/tierlog"
 	"gregor/internal/protocol"
+	"gregor/log/tierlog"
 )
 
 // The limits of one step on one broker. A batch that has been begun is finished.

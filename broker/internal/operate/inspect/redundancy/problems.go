@@ -6,7 +6,7 @@ import (
 	"strings"
 
 	"gregor/broker/internal/core/prose"
-	"gregor/broker/internal/core/systemtopic"
+	"gregor/internal/config/systemtopic"
 	"gregor/internal/problem"
 	"gregor/internal/problem/advice"
 )

@@ -3,8 +3,8 @@ package redundancy
 import (
 	"slices"
 
-	"gregor/internal/admin/placement"
 	"gregor/internal/problem"
+	"gregor/internal/protocol/placement"
 )
 
 // Survey collects the partitions of one cluster that would not survive a failure.

@@ -7,8 +7,8 @@ import (
 	"strings"
 	"testing"
 
-	"gregor/internal/admin/placement"
 	"gregor/internal/problem"
+	"gregor/internal/protocol/placement"
 	"gregor/internal/testkit/seedtest"
 )
 

@@ -7,7 +7,6 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"gregor/broker/config"
 	"gregor/broker/internal/core/api"
 	"gregor/broker/internal/core/cluster"
 	"gregor/broker/internal/core/kafkaerr"
@@ -18,6 +17,7 @@ import (
 	"gregor/broker/internal/storage/archive/archiver"
 	"gregor/broker/internal/storage/maintenance"
 	"gregor/broker/internal/tiered/remotelog"
+	"gregor/internal/config"
 	"gregor/internal/protocol"
 )
 

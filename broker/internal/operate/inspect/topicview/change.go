@@ -7,11 +7,11 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"gregor/broker/config"
-	"gregor/broker/controller"
 	"gregor/broker/internal/core/kafkaerr"
 	"gregor/broker/internal/core/relay"
 	"gregor/broker/internal/operate/inspect/configview"
+	"gregor/internal/config"
+	"gregor/internal/config/systemtopic"
 	"gregor/internal/protocol/topickey"
 )
 
@@ -54,7 +54,7 @@ func Create(ctx context.Context, c relay.Caller, t NewTopic, dryRun bool) (NewTo
 }
 
 // IsInternal reports whether the brokers keep their own state in a topic.
-func IsInternal(name string) bool { return controller.IsInternal(name) }
+func IsInternal(name string) bool { return systemtopic.IsInternal(name) }
 
 // Delete deletes a topic with its records. Like `gregor topic delete`, it refuses internal topics.
 func Delete(ctx context.Context, c relay.Caller, name string) error {

@@ -6,13 +6,13 @@ import (
 	"slices"
 	"strings"
 
-	"gregor/broker/controller"
 	"gregor/broker/internal/core/api"
 	"gregor/broker/internal/core/cluster"
 	"gregor/broker/internal/core/relay"
 	"gregor/broker/internal/operate/inspect/listing"
 	"gregor/broker/internal/replication/replica"
 	"gregor/broker/internal/storage/maintenance"
+	"gregor/internal/config/systemtopic"
 )
 
 // Topic is a row of the list of topics.
@@ -206,7 +206,7 @@ func (l *local) selected(req api.Request, s selection) (topics []*replica.Topic)
 	}
 	search := strings.ToLower(s.Search)
 	return slices.DeleteFunc(topics, func(t *replica.Topic) bool {
-		return t == nil || len(t.Announced()) == 0 || s.HideInternal && controller.IsInternal(t.Name) ||
+		return t == nil || len(t.Announced()) == 0 || s.HideInternal && systemtopic.IsInternal(t.Name) ||
 			search != "" && !strings.Contains(strings.ToLower(t.Name), search) ||
 			!req.May(api.Describe, api.Topic(t.Name))
 	})
@@ -242,7 +242,7 @@ func (l *local) row(req api.Request, view *cluster.Snapshot, t *replica.Topic) T
 	partitions := t.Announced()
 	first := partitions[0].Leadership()
 	row := Topic{
-		Name: t.Name, Internal: controller.IsInternal(t.Name), Usage: l.usage(t),
+		Name: t.Name, Internal: systemtopic.IsInternal(t.Name), Usage: l.usage(t),
 		Partitions: int32(len(partitions)), Replicas: int32(len(first.Replicas) - len(first.Adding)),
 	}
 	for _, p := range partitions {

@@ -16,9 +16,9 @@ import (
 	"gregor/broker/internal/core/api"
 	"gregor/broker/internal/core/cluster"
 	"gregor/broker/internal/core/relay"
-	"gregor/broker/internal/core/setting"
 	"gregor/broker/internal/operate/inspect/listing"
 	"gregor/broker/internal/replication/replica"
+	"gregor/internal/config/setting"
 )
 
 // Partition is a row of the list of a topic's partitions.

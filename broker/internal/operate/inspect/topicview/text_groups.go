@@ -5,8 +5,8 @@ import (
 	"strings"
 
 	"gregor/broker/internal/core/prose"
-	"gregor/broker/internal/core/setting"
 	"gregor/broker/internal/storage/maintenance"
+	"gregor/internal/config/setting"
 	"gregor/internal/protocol"
 )
 

@@ -6,8 +6,8 @@ import (
 	"slices"
 
 	"gregor/broker/internal/core/prose"
-	"gregor/broker/internal/core/setting"
 	"gregor/broker/internal/storage/maintenance"
+	"gregor/internal/config/setting"
 	"gregor/internal/problem/advice"
 	"gregor/internal/protocol"
 	"gregor/internal/protocol/topickey"

@@ -8,9 +8,9 @@ import (
 	"gregor/broker/internal/core/prose"
 	"gregor/broker/internal/storage/archive/archiver"
 	"gregor/broker/internal/storage/maintenance"
-	"gregor/internal/logapi/tierlog"
 	"gregor/internal/protocol"
 	"gregor/log"
+	"gregor/log/tierlog"
 )
 
 // describe says why a segment is there. A new verdict of package log needs only a sentence in n.verdict.

@@ -5,9 +5,9 @@ import (
 	"slices"
 
 	"gregor/broker/internal/core/prose"
-	"gregor/broker/internal/core/setting"
 	"gregor/broker/internal/replication/replica"
 	"gregor/broker/internal/tiered/remotelog"
+	"gregor/internal/config/setting"
 	"gregor/internal/protocol"
 )
 

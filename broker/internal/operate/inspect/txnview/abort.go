@@ -7,14 +7,14 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"gregor/broker/internal/coordinator/txncoord/txn"
 	"gregor/broker/internal/core/api"
 	"gregor/broker/internal/core/kafkaerr"
 	"gregor/broker/internal/core/relay"
 	"gregor/broker/internal/operate/inspect/adminrelay"
-	"gregor/broker/txn"
 	"gregor/internal/admin"
-	"gregor/internal/admin/placement"
 	"gregor/internal/protocol"
+	"gregor/internal/protocol/placement"
 )
 
 // Abort is a transaction that can be aborted.

@@ -5,10 +5,10 @@ import (
 	"time"
 
 	"gregor/broker/internal/coordinator/txncoord"
+	"gregor/broker/internal/coordinator/txncoord/txn"
 	"gregor/broker/internal/core/api"
 	"gregor/broker/internal/core/relay"
 	"gregor/broker/internal/replication/replica"
-	"gregor/broker/txn"
 	"gregor/internal/protocol"
 	"gregor/log"
 )

@@ -5,8 +5,8 @@ import (
 	"strings"
 	"testing"
 
+	"gregor/broker/internal/coordinator/txncoord/txn"
 	"gregor/broker/internal/core/relay"
-	"gregor/broker/txn"
 )
 
 func TestOlderCoordinatorProvesNoHangingTransaction(t *testing.T) {

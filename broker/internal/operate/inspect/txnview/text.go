@@ -3,8 +3,8 @@ package txnview
 import (
 	"fmt"
 
+	"gregor/broker/internal/coordinator/txncoord/txn"
 	"gregor/broker/internal/core/prose"
-	"gregor/broker/txn"
 	"gregor/internal/problem/advice"
 	"gregor/internal/protocol"
 )

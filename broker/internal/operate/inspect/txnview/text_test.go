@@ -5,7 +5,7 @@ import (
 	"testing"
 	"time"
 
-	"gregor/broker/txn"
+	"gregor/broker/internal/coordinator/txncoord/txn"
 )
 
 // These states last only for a moment in a healthy cluster, so the tests with a broker do not meet them.

@@ -6,8 +6,8 @@ import (
 	"errors"
 	"fmt"
 
-	"gregor/broker/controller"
-	"gregor/broker/meta"
+	"gregor/broker/internal/core/controller"
+	"gregor/internal/meta"
 )
 
 // knows reports whether this broker knows the partition that a key names.

@@ -9,13 +9,13 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kerr"
 
-	"gregor/broker/config"
-	"gregor/broker/controller"
 	"gregor/broker/internal/coordinator"
+	"gregor/broker/internal/core/controller"
 	"gregor/broker/internal/core/relay"
-	"gregor/broker/internal/core/systemtopic"
 	"gregor/broker/internal/replication/replica"
-	"gregor/broker/meta"
+	"gregor/internal/config"
+	"gregor/internal/config/systemtopic"
+	"gregor/internal/meta"
 )
 
 // Key names a partition that delivers.

@@ -5,7 +5,7 @@ import (
 	"fmt"
 	"math"
 
-	"gregor/broker/config"
+	"gregor/internal/config"
 	"gregor/log/batch"
 )
 

@@ -6,7 +6,7 @@ import (
 	"testing"
 	"time"
 
-	"gregor/broker/config"
+	"gregor/internal/config"
 	"gregor/log/batch"
 )
 

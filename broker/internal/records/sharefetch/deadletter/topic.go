@@ -8,11 +8,11 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kerr"
 
-	"gregor/broker/config"
-	"gregor/broker/controller"
+	"gregor/broker/internal/core/controller"
 	"gregor/broker/internal/core/kafkaerr"
 	"gregor/broker/internal/core/prose"
 	"gregor/broker/internal/replication/replica"
+	"gregor/internal/config"
 	"gregor/internal/problem"
 	"gregor/internal/problem/advice"
 )

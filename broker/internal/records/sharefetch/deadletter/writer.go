@@ -11,10 +11,10 @@ import (
 	"sync/atomic"
 	"time"
 
-	"gregor/broker/controller"
 	"gregor/broker/internal/coordinator/groupcoord/groupconfig"
 	"gregor/broker/internal/core/api"
 	"gregor/broker/internal/core/cluster"
+	"gregor/broker/internal/core/controller"
 	"gregor/broker/internal/core/jobs"
 	"gregor/broker/internal/core/loglimit"
 	"gregor/broker/internal/records/unfinished"

@@ -12,7 +12,7 @@ import (
 
 	"gregor/broker/internal/core/metatree"
 	"gregor/broker/internal/security/acl"
-	"gregor/broker/meta"
+	"gregor/internal/meta"
 )
 
 // kafkasNode is in the form of Kafka 3.9.

@@ -7,9 +7,9 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"gregor/broker/controller"
+	"gregor/broker/internal/core/controller"
 	"gregor/broker/internal/security/acl"
-	"gregor/broker/meta"
+	"gregor/internal/meta"
 )
 
 // Node is what is stored for one pattern.

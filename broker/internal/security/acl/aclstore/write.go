@@ -8,7 +8,7 @@ import (
 
 	"gregor/broker/internal/core/metatree"
 	"gregor/broker/internal/security/acl"
-	"gregor/broker/meta"
+	"gregor/internal/meta"
 )
 
 // Edit adds entries to one pattern, or removes some.

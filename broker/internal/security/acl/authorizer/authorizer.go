@@ -9,14 +9,14 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"gregor/broker/config"
 	"gregor/broker/internal/core/api"
 	"gregor/broker/internal/core/jobs"
 	"gregor/broker/internal/core/metatree"
 	"gregor/broker/internal/security/acl"
 	"gregor/broker/internal/security/acl/aclstore"
 	"gregor/broker/internal/security/audit"
-	"gregor/broker/meta"
+	"gregor/internal/config"
+	"gregor/internal/meta"
 )
 
 // Config is what an Authorizer uses.

@@ -14,7 +14,7 @@ import (
 	"gregor/broker/internal/core/kafkaerr"
 	"gregor/broker/internal/security/acl"
 	"gregor/broker/internal/security/acl/aclstore"
-	"gregor/broker/meta"
+	"gregor/internal/meta"
 )
 
 // batch collects the edits of one request, so that each pattern is written once.

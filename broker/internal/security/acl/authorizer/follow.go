@@ -4,8 +4,8 @@ import (
 	"context"
 	"path"
 
-	"gregor/broker/controller"
 	"gregor/broker/internal/core/api"
+	"gregor/broker/internal/core/controller"
 	"gregor/broker/internal/core/metatree"
 	"gregor/broker/internal/security/acl"
 	"gregor/broker/internal/security/acl/aclstore"

@@ -3,12 +3,12 @@ package authorizer
 import (
 	"context"
 
-	"gregor/broker/config"
 	"gregor/broker/internal/core/api"
 	"gregor/broker/internal/security/acl"
 	"gregor/broker/internal/security/acl/aclstore"
 	"gregor/broker/internal/security/audit"
-	"gregor/broker/meta"
+	"gregor/internal/config"
+	"gregor/internal/meta"
 )
 
 // Interim returns an authorizer for a node that has not reached its cluster's metadata yet. It has the ACLs of local,

@@ -5,10 +5,10 @@ import (
 	"errors"
 	"strings"
 
-	"gregor/broker/config"
 	"gregor/broker/internal/core/api"
 	"gregor/broker/internal/security/acl"
 	"gregor/broker/internal/security/acl/aclstore"
+	"gregor/internal/config"
 )
 
 // warnIfUnenforced warns of stored ACLs on a broker without an authorizer, where someone may be relying on them.

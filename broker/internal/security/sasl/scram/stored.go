@@ -9,8 +9,8 @@ import (
 	"path"
 
 	"gregor/broker/internal/core/metatree"
-	"gregor/broker/meta"
-	"gregor/broker/quota"
+	"gregor/internal/limits/quota"
+	"gregor/internal/meta"
 )
 
 const (

@@ -6,7 +6,7 @@ import (
 	"time"
 
 	"gregor/broker/internal/core/jobs"
-	"gregor/broker/meta"
+	"gregor/internal/meta"
 )
 
 const (

@@ -16,7 +16,7 @@ import (
 	"gregor/broker/internal/core/jobs"
 	"gregor/broker/internal/core/metatree"
 	"gregor/broker/internal/security/sasl/scram"
-	"gregor/broker/meta"
+	"gregor/internal/meta"
 )
 
 // Config is what a Store needs.

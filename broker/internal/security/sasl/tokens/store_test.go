@@ -15,7 +15,7 @@ import (
 
 	"gregor/broker/internal/core/jobs"
 	"gregor/broker/internal/security/sasl/scram"
-	"gregor/broker/meta"
+	"gregor/internal/meta"
 )
 
 const (

@@ -7,8 +7,8 @@ import (
 	"slices"
 	"strings"
 
-	"gregor/broker/meta"
-	"gregor/broker/quota"
+	"gregor/internal/limits/quota"
+	"gregor/internal/meta"
 )
 
 // The nodes of the metadata tree.

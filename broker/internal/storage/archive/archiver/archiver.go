@@ -7,15 +7,15 @@ import (
 	"sync"
 	"time"
 
-	"gregor/broker/config"
-	"gregor/broker/controller"
+	"gregor/broker/internal/core/controller"
 	"gregor/broker/internal/core/jobs"
 	"gregor/broker/internal/replication/replica"
 	"gregor/broker/internal/storage/archive"
 	"gregor/broker/internal/storage/copier"
-	"gregor/internal/logapi/diskroom"
+	"gregor/internal/config"
 	"gregor/internal/problem"
 	"gregor/log"
+	"gregor/log/diskroom"
 	"gregor/log/vfs"
 )
 

@@ -7,15 +7,15 @@ import (
 	"slices"
 	"time"
 
-	"gregor/broker/controller"
+	"gregor/broker/internal/core/controller"
 	"gregor/broker/internal/core/jobs"
 	"gregor/broker/internal/replication/replica"
 	"gregor/broker/internal/storage/archive"
 	"gregor/broker/internal/storage/copier"
 	"gregor/broker/internal/storage/maintenance"
 	"gregor/internal/invariants"
-	"gregor/internal/logapi/diskroom"
 	"gregor/log"
+	"gregor/log/diskroom"
 )
 
 const (

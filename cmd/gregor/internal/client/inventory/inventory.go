@@ -15,7 +15,7 @@ import (
 	"gregor/cmd/gregor/internal/client/admin"
 	"gregor/cmd/gregor/internal/client/connect"
 	"gregor/cmd/gregor/internal/term/terminal"
-	"gregor/internal/logapi/tierlog"
+	"gregor/log/tierlog"
 )
 
 // Topic describes a topic. A figure that is unknown for one of its partitions is nil.

@@ -7,8 +7,8 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"gregor/internal/logapi/tierlog"
 	"gregor/internal/protocol"
+	"gregor/log/tierlog"
 )
 
 // Skips returns the offsets that restores have skipped in the partitions whose ends were listed. It needs a request of

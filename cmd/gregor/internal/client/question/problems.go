@@ -8,7 +8,6 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"gregor/broker/peers"
 	"gregor/cmd/gregor/internal/client/connect"
 	"gregor/cmd/gregor/internal/term/terminal"
 	"gregor/internal/problem"
@@ -28,9 +27,9 @@ func ClusterProblems(ctx context.Context, broker kmsg.Requestor) problem.List {
 
 func askProblems(ctx context.Context, broker kmsg.Requestor, name, question string) (problems problem.List) {
 	scope, _ := json.Marshal(problem.Scope{All: true}) // cannot fail
-	resp, err := broker.Request(ctx, &peers.QuestionRequest{Name: question, Body: scope})
+	resp, err := broker.Request(ctx, &protocol.QuestionRequest{Name: question, Body: scope})
 	if err == nil {
-		err = decode(resp.(*peers.QuestionResponse), &problems)
+		err = decode(resp.(*protocol.QuestionResponse), &problems)
 	}
 	if err != nil && !connect.IsUnsupported(err) && !errors.Is(err, kerr.UnsupportedVersion) {
 		problems = problem.List{{

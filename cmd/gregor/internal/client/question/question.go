@@ -15,7 +15,6 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 	"github.com/twmb/franz-go/pkg/kversion"
 
-	"gregor/broker/peers"
 	"gregor/cmd/gregor/internal/client/admin"
 	"gregor/cmd/gregor/internal/client/connect"
 	"gregor/cmd/gregor/internal/term/terminal"
@@ -41,10 +40,10 @@ func Run(s *admin.Session, run func(ctx context.Context, args []string) error) f
 // ClientOptions returns the options without which a client cannot ask questions.
 func ClientOptions() []kgo.Opt {
 	versions := kversion.Stable()
-	versions.SetMaxKeyVersion(peers.QuestionKey, 0)
+	versions.SetMaxKeyVersion(protocol.QuestionKey, 0)
 	return []kgo.Opt{
 		kgo.MaxVersions(versions),
-		kgo.SoftwareNameAndVersion(peers.SoftwareName, "cli"), // brokers hide the request from other software
+		kgo.SoftwareNameAndVersion(protocol.SoftwareName, "cli"), // brokers hide the request from other software
 	}
 }
 
@@ -63,7 +62,7 @@ func Ask[In, Out any](
 	if err != nil {
 		return nil, err
 	}
-	resp, err := send(ctx, s.Client, &peers.QuestionRequest{Name: string(q), Body: body})
+	resp, err := send(ctx, s.Client, &protocol.QuestionRequest{Name: string(q), Body: body})
 	if err != nil {
 		return nil, err
 	}
@@ -81,14 +80,14 @@ func AskBroker[In, Out any](
 	if err != nil {
 		return err
 	}
-	resp, err := sendToFirst(ctx, []kmsg.Requestor{broker}, &peers.QuestionRequest{Name: string(q), Body: body})
+	resp, err := sendToFirst(ctx, []kmsg.Requestor{broker}, &protocol.QuestionRequest{Name: string(q), Body: body})
 	if err != nil {
 		return err
 	}
 	return decode(resp, answer)
 }
 
-func decode(resp *peers.QuestionResponse, answer any) error {
+func decode(resp *protocol.QuestionResponse, answer any) error {
 	if code := kerr.TypedErrorForCode(resp.ErrorCode); code != nil {
 		return refusal{code, cmp.Or(resp.ErrorMessage, code.Description)}
 	}
@@ -100,7 +99,7 @@ func decode(resp *peers.QuestionResponse, answer any) error {
 
 // send prefers the bootstrap servers, since the broker that the library would pick may be the one that is in trouble.
 // If those run Apache Kafka, the cluster may be in the middle of a migration, so it tries the other brokers.
-func send(ctx context.Context, client *kgo.Client, req *peers.QuestionRequest) (*peers.QuestionResponse, error) {
+func send(ctx context.Context, client *kgo.Client, req *protocol.QuestionRequest) (*protocol.QuestionResponse, error) {
 	resp, err := sendToFirst(ctx, client.SeedBrokers(), req)
 	if !errors.Is(err, ErrNotGregor) {
 		return resp, err
@@ -115,14 +114,14 @@ func send(ctx context.Context, client *kgo.Client, req *peers.QuestionRequest) (
 }
 
 func sendToFirst[Broker kmsg.Requestor](
-	ctx context.Context, brokers []Broker, req *peers.QuestionRequest,
-) (*peers.QuestionResponse, error) {
+	ctx context.Context, brokers []Broker, req *protocol.QuestionRequest,
+) (*protocol.QuestionResponse, error) {
 	var unsupported, failed error
 	for _, b := range brokers {
 		resp, err := b.Request(ctx, req)
 		switch {
 		case err == nil:
-			return resp.(*peers.QuestionResponse), nil
+			return resp.(*protocol.QuestionResponse), nil
 		case connect.IsUnsupported(err):
 			unsupported = ErrNotGregor
 		case ctx.Err() != nil:

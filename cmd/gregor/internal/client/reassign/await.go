@@ -13,9 +13,9 @@ import (
 	"gregor/cmd/gregor/internal/client/topology"
 	"gregor/cmd/gregor/internal/term/terminal"
 	changes "gregor/internal/admin"
-	"gregor/internal/admin/placement"
 	"gregor/internal/limits/backoff"
 	"gregor/internal/problem/advice"
+	"gregor/internal/protocol/placement"
 )
 
 // Small moves finish at once, and large ones should not load the controller.

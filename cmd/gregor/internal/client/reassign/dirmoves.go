@@ -10,7 +10,7 @@ import (
 
 	"gregor/cmd/gregor/internal/client/admin"
 	changes "gregor/internal/admin"
-	"gregor/internal/admin/placement"
+	"gregor/internal/protocol/placement"
 )
 
 // RunningDirMove is a move between two log directories that a broker has started.

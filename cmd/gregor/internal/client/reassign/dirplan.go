@@ -10,8 +10,8 @@ import (
 	"github.com/dustin/go-humanize"
 
 	changes "gregor/internal/admin"
-	"gregor/internal/admin/placement"
 	"gregor/internal/problem/advice"
+	"gregor/internal/protocol/placement"
 )
 
 // DirMove moves a replica to another log directory of its broker.

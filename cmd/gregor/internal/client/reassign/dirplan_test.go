@@ -6,7 +6,7 @@ import (
 	"testing"
 
 	changes "gregor/internal/admin"
-	"gregor/internal/admin/placement"
+	"gregor/internal/protocol/placement"
 )
 
 func TestPlanDir(t *testing.T) {

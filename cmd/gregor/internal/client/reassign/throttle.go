@@ -8,8 +8,8 @@ import (
 	"gregor/cmd/gregor/internal/client/admin"
 	"gregor/cmd/gregor/internal/client/topology"
 	changes "gregor/internal/admin"
-	"gregor/internal/admin/placement"
 	"gregor/internal/problem/advice"
+	"gregor/internal/protocol/placement"
 )
 
 // Rate is the value of --throttle: bytes per second for each broker, or 0 for no limit.

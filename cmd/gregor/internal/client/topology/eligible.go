@@ -7,7 +7,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"gregor/cmd/gregor/internal/client/admin"
-	"gregor/internal/admin/placement"
+	"gregor/internal/protocol/placement"
 )
 
 // ReadEligible adds the eligible leader replicas to the partitions that can have some. It leaves them out if the broker

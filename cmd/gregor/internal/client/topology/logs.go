@@ -9,8 +9,8 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"gregor/cmd/gregor/internal/client/admin"
-	"gregor/internal/admin/placement"
 	"gregor/internal/protocol"
+	"gregor/internal/protocol/placement"
 )
 
 // Log is the end of a replica's log. What its broker does not tell is nil.

@@ -5,7 +5,7 @@ import (
 
 	"gregor/cmd/gregor/internal/client/admin"
 	changes "gregor/internal/admin"
-	"gregor/internal/admin/placement"
+	"gregor/internal/protocol/placement"
 )
 
 // Running returns the IDs of the brokers that are up.

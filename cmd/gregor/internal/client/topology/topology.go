@@ -14,8 +14,8 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"gregor/cmd/gregor/internal/client/admin"
-	"gregor/internal/admin/placement"
 	"gregor/internal/problem/advice"
+	"gregor/internal/protocol/placement"
 )
 
 // Cluster is the metadata of a cluster.

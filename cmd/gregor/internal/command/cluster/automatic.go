@@ -12,9 +12,9 @@ import (
 	"gregor/cmd/gregor/internal/client/question"
 	"gregor/cmd/gregor/internal/term/terminal"
 	"gregor/cmd/gregor/internal/term/usage"
-	"gregor/internal/admin/placement"
 	"gregor/internal/problem/advice"
 	"gregor/internal/protocol"
+	"gregor/internal/protocol/placement"
 )
 
 // order is a change of what the controller does by itself.

@@ -8,7 +8,7 @@ import (
 	"gregor/cmd/gregor/internal/client/topology"
 	"gregor/cmd/gregor/internal/clitest"
 	"gregor/cmd/gregor/internal/term/terminal"
-	"gregor/internal/admin/placement"
+	"gregor/internal/protocol/placement"
 )
 
 func TestStatusOfAReplacement(t *testing.T) {

@@ -10,7 +10,7 @@ import (
 	"gregor/cmd/gregor/internal/client/reassign"
 	"gregor/cmd/gregor/internal/client/topology"
 	"gregor/cmd/gregor/internal/term/usage"
-	"gregor/internal/admin/placement"
+	"gregor/internal/protocol/placement"
 )
 
 func balanceCommand(s *admin.Session) *cobra.Command {

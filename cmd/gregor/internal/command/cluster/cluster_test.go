@@ -11,7 +11,7 @@ import (
 
 	"gregor/cmd/gregor/internal/clitest"
 	"gregor/cmd/gregor/internal/term/terminal"
-	"gregor/internal/admin/placement"
+	"gregor/internal/protocol/placement"
 )
 
 func contains(t *testing.T, got any, wants ...string) {

@@ -15,10 +15,10 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"gregor/broker/peers"
 	"gregor/cmd/gregor/internal/clitest"
-	"gregor/internal/admin/placement"
 	"gregor/internal/problem"
+	"gregor/internal/protocol"
+	"gregor/internal/protocol/placement"
 )
 
 // fakeCluster answers the administrative requests as a cluster would, and lets a test decide when moves finish. Its
@@ -141,7 +141,7 @@ func (f *fakeCluster) serve(conn net.Conn, broker int32) {
 		}
 		req := kmsg.RequestForKey(r.Int16())
 		if req == nil {
-			req = new(peers.QuestionRequest)
+			req = new(protocol.QuestionRequest)
 		}
 		req.SetVersion(r.Int16())
 		out := kbin.AppendInt32(nil, r.Int32())
@@ -185,9 +185,9 @@ func (f *fakeCluster) handle(req kmsg.Request, broker int32) kmsg.Response {
 		return f.describeConfigs(req)
 	case *kmsg.IncrementalAlterConfigsRequest:
 		return f.alterConfigs(req)
-	case *peers.QuestionRequest:
+	case *protocol.QuestionRequest:
 		body, _ := json.Marshal(f.problems[broker])
-		return &peers.QuestionResponse{Body: body}
+		return &protocol.QuestionResponse{Body: body}
 	case *kmsg.DescribeQuorumRequest:
 		return f.quorum.describe(broker)
 	case *kmsg.UnregisterBrokerRequest:
@@ -203,7 +203,7 @@ func (f *fakeCluster) handle(req kmsg.Request, broker int32) kmsg.Response {
 		}
 	}
 	if f.problems != nil {
-		resp.ApiKeys = append(resp.ApiKeys, kmsg.ApiVersionsResponseApiKey{ApiKey: peers.QuestionKey})
+		resp.ApiKeys = append(resp.ApiKeys, kmsg.ApiVersionsResponseApiKey{ApiKey: protocol.QuestionKey})
 	}
 	for key, version := range map[kmsg.Key]int16{
 		kmsg.ApiVersions: req.MaxVersion(), kmsg.Metadata: 9, kmsg.AlterPartitionAssignments: 0, kmsg.ElectLeaders: 2,

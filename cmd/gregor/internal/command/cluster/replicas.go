@@ -13,8 +13,8 @@ import (
 	"gregor/cmd/gregor/internal/term/terminal"
 	"gregor/cmd/gregor/internal/term/usage"
 	changes "gregor/internal/admin"
-	"gregor/internal/admin/placement"
 	"gregor/internal/problem/advice"
+	"gregor/internal/protocol/placement"
 )
 
 // ReplicasCommand returns "gregor topic replicas".

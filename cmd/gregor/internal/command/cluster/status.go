@@ -15,9 +15,9 @@ import (
 	"gregor/cmd/gregor/internal/term/terminal"
 	"gregor/cmd/gregor/internal/term/usage"
 	changes "gregor/internal/admin"
-	"gregor/internal/admin/placement"
 	"gregor/internal/problem"
 	"gregor/internal/problem/advice"
+	"gregor/internal/protocol/placement"
 )
 
 // The verdicts.

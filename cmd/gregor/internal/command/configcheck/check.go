@@ -9,10 +9,10 @@ import (
 	"github.com/spf13/cobra"
 
 	"gregor/broker"
-	"gregor/broker/config"
 	"gregor/cmd/gregor/internal/term/terminal"
 	"gregor/cmd/gregor/internal/term/usage"
 	"gregor/internal/admin/consequence"
+	"gregor/internal/config"
 )
 
 // Settings gathers a broker's settings from a file, the flags that it adds, and the environment.

@@ -13,8 +13,8 @@ import (
 	"gregor/cmd/gregor/internal/client/admin"
 	"gregor/cmd/gregor/internal/client/connect"
 	changes "gregor/internal/admin"
-	"gregor/internal/admin/placement"
 	"gregor/internal/problem/advice"
+	"gregor/internal/protocol/placement"
 )
 
 // listBounds returns the selected partitions with their present bounds. If it succeeds, it has updated r.topics.

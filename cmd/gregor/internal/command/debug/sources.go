@@ -9,8 +9,8 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 	"github.com/twmb/franz-go/pkg/kversion"
 
-	"gregor/broker/config"
 	"gregor/cmd/gregor/internal/client/question"
+	"gregor/internal/config"
 	"gregor/internal/protocol"
 )
 

@@ -12,7 +12,7 @@ import (
 	"gregor/cmd/gregor/internal/client/admin"
 	"gregor/cmd/gregor/internal/client/inventory"
 	"gregor/cmd/gregor/internal/term/terminal"
-	"gregor/internal/logapi/tierlog"
+	"gregor/log/tierlog"
 )
 
 // partition is a group's progress in one partition. Without a committed offset there is no lag, rather than zero.

@@ -14,8 +14,8 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"gregor/broker/config"
 	"gregor/cmd/gregor/internal/client/connect"
+	"gregor/internal/config"
 	"gregor/internal/problem"
 	"gregor/internal/problem/advice"
 )

@@ -11,11 +11,11 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"gregor/broker/peers"
 	"gregor/cmd/gregor/internal/clitest"
 	"gregor/cmd/gregor/internal/term/terminal"
 	"gregor/internal/problem"
 	"gregor/internal/problem/problemtest"
+	"gregor/internal/protocol"
 )
 
 func judgeMetadata(metadata *kmsg.MetadataResponse, strict bool) error {
@@ -84,8 +84,8 @@ type caughtUp struct{ metadata *kmsg.MetadataResponse }
 
 func (b caughtUp) Request(_ context.Context, req kmsg.Request) (kmsg.Response, error) {
 	switch req.Key() {
-	case peers.QuestionKey:
-		return &peers.QuestionResponse{Body: []byte("null")}, nil
+	case protocol.QuestionKey:
+		return &protocol.QuestionResponse{Body: []byte("null")}, nil
 	case kmsg.Metadata.Int16():
 		return b.metadata, nil
 	}
@@ -121,14 +121,14 @@ func TestReplicatedDoesNotWarnOfAReplicaThatHasCaughtUp(t *testing.T) {
 type reporting []problem.Problem
 
 func (b reporting) Request(_ context.Context, req kmsg.Request) (kmsg.Response, error) {
-	if req.Key() != peers.QuestionKey {
+	if req.Key() != protocol.QuestionKey {
 		return req.ResponseKind(), nil
 	}
 	if b == nil {
 		return nil, errors.New("connection reset")
 	}
 	body, err := json.Marshal(b)
-	return &peers.QuestionResponse{Body: body}, err
+	return &protocol.QuestionResponse{Body: body}, err
 }
 
 func (b reporting) check(t *testing.T, strict bool) (output string, passed bool) {

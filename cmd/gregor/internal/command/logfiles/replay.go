@@ -10,10 +10,10 @@ import (
 
 	"gregor/cmd/gregor/internal/term/terminal"
 	"gregor/cmd/gregor/internal/term/usage"
-	"gregor/internal/files/mounts"
 	"gregor/internal/files/ownership"
 	"gregor/internal/problem/advice"
 	"gregor/log/logdir"
+	"gregor/log/mounts"
 	"gregor/log/vfs"
 )
 

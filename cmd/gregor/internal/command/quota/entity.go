@@ -11,8 +11,8 @@ import (
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"gregor/broker/quota"
 	changes "gregor/internal/admin"
+	"gregor/internal/limits/quota"
 )
 
 // entityTypes are Kafka's names, which are also those of the flags.

@@ -10,9 +10,9 @@ import (
 	"github.com/spf13/cobra"
 
 	"gregor/broker"
-	"gregor/broker/config"
 	"gregor/cmd/gregor/internal/command/backup"
 	"gregor/cmd/gregor/internal/term/terminal"
+	"gregor/internal/config"
 )
 
 // Command returns the command without the flags for the broker's settings. run calls MetadataTools.Restore,

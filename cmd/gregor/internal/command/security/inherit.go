@@ -11,8 +11,8 @@ import (
 	"strconv"
 	"strings"
 
-	"gregor/broker/config"
 	"gregor/cmd/gregor/internal/client/connect/clientconfig"
+	"gregor/internal/config"
 )
 
 // inheritance is the file of an existing broker. New nodes get the settings that the user has added to it, because

@@ -17,12 +17,12 @@ import (
 	"github.com/spf13/cobra"
 
 	"gregor/broker"
-	"gregor/broker/config"
 	"gregor/cmd/gregor/internal/term/terminal"
 	"gregor/cmd/gregor/internal/term/usage"
-	"gregor/internal/files/mounts"
+	"gregor/internal/config"
 	"gregor/internal/files/ownership"
 	"gregor/internal/problem/advice"
+	"gregor/log/mounts"
 )
 
 // setup is one run of init.

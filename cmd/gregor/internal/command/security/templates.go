@@ -5,8 +5,8 @@ import (
 	"path/filepath"
 	"strings"
 
-	"gregor/broker/config"
 	"gregor/cmd/gregor/internal/client/connect/clientconfig"
+	"gregor/internal/config"
 )
 
 const mechanism = "SCRAM-SHA-512"

@@ -13,9 +13,9 @@ import (
 	"gregor/cmd/gregor/internal/term/terminal"
 	changes "gregor/internal/admin"
 	"gregor/internal/admin/consequence"
-	"gregor/internal/admin/placement"
 	"gregor/internal/problem/advice"
 	"gregor/internal/protocol"
+	"gregor/internal/protocol/placement"
 )
 
 // location identifies a transaction within a partition.

@@ -10,7 +10,7 @@ import (
 	"strings"
 	"testing"
 
-	"gregor/broker/config"
+	"gregor/internal/config"
 )
 
 // container takes lists that are separated by spaces. The image's volume is anonymous unless mounts names it.

@@ -4,8 +4,8 @@ import (
 	"regexp"
 	"strings"
 
-	"gregor/broker/config"
 	"gregor/internal/admin/origin"
+	"gregor/internal/config"
 )
 
 // JAASFile returns a layer with the JAAS file that KAFKA_OPTS names, unless the settings name one.

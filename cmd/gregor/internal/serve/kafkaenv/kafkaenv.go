@@ -8,8 +8,8 @@ import (
 	"slices"
 	"strings"
 
-	"gregor/broker/config"
 	"gregor/internal/admin/origin"
+	"gregor/internal/config"
 	"gregor/internal/login/jaas"
 )
 

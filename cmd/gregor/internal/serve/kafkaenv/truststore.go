@@ -1,8 +1,8 @@
 package kafkaenv
 
 import (
-	"gregor/broker/config"
 	"gregor/internal/admin/origin"
+	"gregor/internal/config"
 	"gregor/internal/login/jaas"
 )
 

@@ -9,7 +9,7 @@ import (
 	"strings"
 	"unicode"
 
-	"gregor/broker/config"
+	"gregor/internal/config"
 )
 
 // file is a parsed client.properties.

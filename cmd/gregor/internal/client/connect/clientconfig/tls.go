@@ -10,7 +10,7 @@ import (
 	"strings"
 	"time"
 
-	"gregor/broker/config"
+	"gregor/internal/config"
 	"gregor/internal/login/jaas"
 	"gregor/internal/login/tlssettings"
 )

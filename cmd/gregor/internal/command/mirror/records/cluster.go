@@ -20,7 +20,7 @@ import (
 	"gregor/cmd/gregor/internal/client/connect"
 	"gregor/cmd/gregor/internal/client/fetch"
 	"gregor/cmd/gregor/internal/client/inventory"
-	"gregor/internal/logapi/tierlog"
+	"gregor/log/tierlog"
 )
 
 const retryInterval = 100 * time.Millisecond

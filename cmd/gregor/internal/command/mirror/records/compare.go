@@ -11,7 +11,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kgo"
 
-	"gregor/internal/logapi/mirrorlog"
+	"gregor/log/mirrorlog"
 )
 
 // Comparison compares the offsets from From up to To, with markers and aborted records.

@@ -1,0 +1,52 @@
+package config
+
+import (
+	"slices"
+	"strings"
+	"testing"
+
+	"gregor/internal/admin/origin"
+	"gregor/internal/config/setting"
+)
+
+func TestEveryBrokerKeyDeclaresItsAccess(t *testing.T) {
+	for name, k := range brokerCatalog().byName {
+		a := k.access
+		if a.Order == 0 {
+			t.Errorf("%s does not say whether it bears on who gets in; give its declaration a setting.Access", name)
+		}
+		ofSecurity := func(word string) bool { return strings.Contains(name, word) }
+		words := []string{"ssl.", "acl", "authorizer", "listener", "allow", "password", "secret", "sasl.enabled"}
+		if a.Order == setting.NoBearing && k.idle == "" && slices.ContainsFunc(words, ofSecurity) {
+			t.Errorf("%s looks like a key of security, but declares no bearing on access", name)
+		}
+		// The remembered state has the text of values with an order.
+		if k.typ == Password && a.Order >= setting.Ranked && a.Order != setting.Restricts && a.Order != setting.Chooses {
+			t.Errorf("%s is a secret, so its values cannot have an order", name)
+		}
+		for _, other := range append([]string{a.Waiver}, a.Fallbacks...) {
+			if k := brokerCatalog().byName[other]; other != "" && (k == nil || k.access.Order < setting.Contributes) {
+				t.Errorf("%s names %s, whose lines are not remembered", name, other)
+			}
+		}
+	}
+}
+
+func TestLinesSurviveMerging(t *testing.T) {
+	variables, _ := Environment([]string{"GREGOR_LISTENERS=SSL://:1"})
+	file := origin.As(origin.File, Layer{Values: map[string]string{"listeners": defaultAddr}})
+	first, _, err := NewServer(variables, file)
+	if err != nil {
+		t.Fatal(err)
+	}
+	dynamic := Layer{Source: SourceDynamicBroker, Values: map[string]string{"ssl.client.auth": "required"}}
+	second, _, err := NewServer(first.Static(), dynamic)
+	want := []origin.Line{
+		{Kind: origin.Dynamic, Key: "ssl.client.auth", Value: "required"},
+		{Kind: origin.Variable, Key: "listeners", Value: "SSL://:1"},
+		{Kind: origin.Package, Key: "listeners", Value: defaultAddr},
+	}
+	if got := setting.Lines.Of(second); err != nil || !slices.Equal(got, want) {
+		t.Errorf("got %v, %v", got, err)
+	}
+}

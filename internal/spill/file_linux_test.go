@@ -1,0 +1,56 @@
+package spill
+
+import (
+	"bytes"
+	"errors"
+	"math"
+	"syscall"
+	"testing"
+	"time"
+
+	"golang.org/x/sys/unix"
+
+	"gregor/internal/testkit/seedtest"
+	"gregor/log/diskturn"
+)
+
+func TestBufferTakesTurnsOnlyBesideProducers(t *testing.T) {
+	const size = 4 << 20
+	if unix.Access("/var/tmp", unix.W_OK) == nil {
+		t.Setenv("TMPDIR", "/var/tmp") // the usual one may be in memory
+	}
+	area, disks := &Area{HeapBytes: size / 4}, &oneDisk{online: []string{t.TempDir()}}
+	area.Follow(disks, nil)
+	inTurns := func() int64 { return disks.disk.Stats().Bytes[diskturn.Spill] }
+	b, err := area.Allocate(size)
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer b.Free()
+	seedtest.Noise(t).Read(b.Bytes)
+	want := bytes.Clone(b.Bytes)
+	if err := b.Filled(size / 2); err != nil || inTurns() != 0 {
+		t.Errorf("on an idle disk, %d bytes took turns: %v", inTurns(), err)
+	}
+	disks.disk.Awaited(0, 4096, time.Millisecond)
+	if err := errors.Join(b.Filled(size-1), b.Filled(size)); err != nil || inTurns() != size {
+		t.Errorf("%d of %d bytes were written in turns: %v", inTurns(), size, err)
+	}
+
+	_ = unix.Madvise(b.Bytes, unix.MADV_PAGEOUT) // its effect is checked next
+	if diskturn.Cached(b.file, 0, size/2) || diskturn.Cached(b.file, size-1, 1) {
+		t.Skip("this system does not reclaim the buffer")
+	}
+	disks.disk.Awaited(0, 4096, time.Millisecond)
+	b.Load(size)
+	if loaded := inTurns() - size; loaded < size/2 || !bytes.Equal(b.Bytes, want) {
+		t.Errorf("%d of %d bytes were read in turns, or they have changed", loaded, size)
+	}
+}
+
+func TestBufferNeedsTheFreeSpaceThatWasAskedFor(t *testing.T) {
+	area := &Area{Dirs: []string{t.TempDir()}}
+	if _, err := area.AllocateIfFree(1<<20, math.MaxInt64); !errors.Is(err, syscall.ENOSPC) {
+		t.Errorf("got %v", err)
+	}
+}
