@@ -24,7 +24,6 @@ import (
 	"gregor/broker/internal/server/listeners"
 	"gregor/broker/internal/server/quotaapi"
 	"gregor/broker/internal/server/turnaway"
-	"gregor/internal/admin/origin"
 	"gregor/internal/config"
 	"gregor/internal/problem"
 	"gregor/wire"
@@ -242,7 +241,7 @@ func listenerLayer(l net.Listener) config.Layer {
 		return config.Layer{}
 	}
 	values := map[string]string{"listeners": "PLAINTEXT://" + l.Addr().String()}
-	return origin.As(origin.Derived, config.Layer{Origin: "Config.Listener", Values: values})
+	return config.Layer{Origin: "Config.Listener", Kind: config.DerivedLine, Values: values}
 }
 
 // bind returns Config.Listener for its address, and binds any other.

@@ -19,7 +19,6 @@
 //	admin/acls             expands a short description of access into ACLs
 //	admin/consequence      says which changes are dangerous
 //	admin/declared         brings a cluster to the state in a YAML file
-//	admin/origin           where a broker's setting came from, as a type
 //	admin/placement        plans which brokers hold each partition
 //	admin/queues           sets up a job queue, and replays its dead letters
 //	admin/inventory        the kinds of state that an application has, and what each way of moving it carries

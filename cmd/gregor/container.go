@@ -18,7 +18,6 @@ import (
 	"gregor/broker"
 	"gregor/cmd/gregor/internal/serve"
 	"gregor/cmd/gregor/internal/serve/kafkaenv"
-	"gregor/internal/admin/origin"
 	"gregor/internal/config"
 	"gregor/internal/problem/readiness"
 )
@@ -104,7 +103,7 @@ func (o *options) addVolume(layers []config.Layer, container *kafkaenv.Container
 	}
 	o.defaultVolume = logDirsOf(layers) == ""
 	values := map[string]string{"log.dirs": container.DataDir(o.kafkaEnv)}
-	layers = append(layers, origin.As(origin.Derived, config.Layer{Origin: "the image", Values: values}))
+	layers = append(layers, config.Layer{Origin: "the image", Kind: config.DerivedLine, Values: values})
 	if !o.dev {
 		container.WarnOfOwnLayer(config.Merge(layers...), logger)
 	}

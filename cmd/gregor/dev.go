@@ -11,7 +11,6 @@ import (
 	"strings"
 
 	"gregor/broker"
-	"gregor/internal/admin/origin"
 	"gregor/internal/config"
 	"gregor/internal/sockerr"
 )
@@ -48,7 +47,7 @@ func devInEnvironment(environ []string) (bool, error) {
 
 // newDevMode chooses the defaults that suit the given settings.
 func newDevMode(given []config.Layer, container bool, logger *slog.Logger) (devMode, error) {
-	defaults := origin.As(origin.Derived, config.Layer{Origin: "--dev", Values: devSettings()})
+	defaults := config.Layer{Origin: "--dev", Kind: config.DerivedLine, Values: devSettings()}
 	d := devMode{defaults: defaults, busy: map[string]string{}}
 	conf, _, err := config.NewServer(append(given, d.defaults)...)
 	if err != nil {

@@ -16,7 +16,6 @@ import (
 	"gregor/cmd/gregor/internal/client/connect"
 	"gregor/cmd/gregor/internal/serve/kafkaenv"
 	"gregor/cmd/gregor/internal/term/terminal"
-	"gregor/internal/admin/origin"
 	"gregor/internal/config"
 	"gregor/internal/limits/units"
 )
@@ -92,7 +91,7 @@ func (o *options) layers(environ []string, logger *slog.Logger) ([]config.Layer,
 			return nil, fmt.Errorf("--set %w", err)
 		}
 	}
-	flags := origin.As(origin.Flag, config.Layer{Origin: "flags", Values: map[string]string{}})
+	flags := config.Layer{Origin: "flags", Kind: config.FlagLine, Values: map[string]string{}}
 	if o.dataDir != "" {
 		flags.Values["log.dirs"] = o.dataDir
 	}

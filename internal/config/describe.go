@@ -30,7 +30,10 @@ func (s *Server) describeOwn(c catalog, source Source, overrides map[string]stri
 			if _, _, problem := k.parse(stored); problem != "" {
 				e.Value = &stored // a client that writes back what it read must not store the default instead
 			}
-			e.Synonyms = append(e.Synonyms, Synonym{Name: name, Value: e.Value, Source: source})
+			e.Origin = Synonym{Name: name, Value: e.Value, Source: source}
+			e.Synonyms = append(e.Synonyms, e.Origin)
+		} else {
+			e.Origin = s.inheritedFrom(k, e.Value)
 		}
 		if len(k.from) > 0 {
 			e.Synonyms = append(e.Synonyms, s.synonyms(k.from[0].name)...)
@@ -41,6 +44,16 @@ func (s *Server) describeOwn(c catalog, source Source, overrides map[string]stri
 		entries = append(entries, e)
 	}
 	return entries
+}
+
+// inheritedFrom returns the broker's setting that gives a key its value, or else the key's own default.
+func (s *Server) inheritedFrom(k *key, value *string) Synonym {
+	for _, from := range k.from {
+		if given := s.synonyms(from.name); s.values[from.name] != nil && len(given) > 0 {
+			return given[0]
+		}
+	}
+	return Synonym{Name: k.name, Value: value, Source: SourceDefault}
 }
 
 // DescribeBroker returns the broker's entries, sorted by name: those named, or all for nil names. Unknown names are left out.

@@ -63,7 +63,7 @@ func compare(t *testing.T, got Entry, want described) {
 		want.Source = SourceDefault
 	}
 	ours := Entry{Name: want.Name, Value: want.Value, Source: want.Source, Type: want.Type, ReadOnly: want.ReadOnly, Sensitive: want.Sensitive,
-		Synonyms: synonyms, Documentation: got.Documentation}
+		Synonyms: synonyms, Documentation: got.Documentation, Origin: got.Origin}
 	if !reflect.DeepEqual(got, ours) {
 		t.Errorf("%s\n got %s\nwant %s", want.Name, show(got), show(ours))
 	}

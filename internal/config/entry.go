@@ -68,6 +68,9 @@ type Entry struct {
 	// Synonyms are all values that were given for the key or for the ones that it takes its default from, the effective one first.
 	Synonyms      []Synonym
 	Documentation string
+	// Origin is the setting from which the key of a topic or a group has its value. Source follows Kafka instead, which
+	// reports retention.ms as a default even if log.retention.hours is set.
+	Origin Synonym
 }
 
 // Synonym is one of the values that an Entry was chosen from.

@@ -3,15 +3,13 @@ package config
 import (
 	"slices"
 	"strings"
-
-	"gregor/internal/admin/origin"
 )
 
 // KafkaEnvironment makes a layer of those of os.Environ's variables that Kafka's container images read as settings:
 // KAFKA_LOG_DIRS (Apache, Confluent) and the stronger KAFKA_CFG_LOG_DIRS (Bitnami) are log.dirs. In a name, "_" stands
 // for ".", "__" for "_" and "___" for "-". It also returns the names that it used, and those that match no key.
 func KafkaEnvironment(environ []string) (layer Layer, used, unknown []string) {
-	plain, bitnami := Layer{Values: map[string]string{}}, Layer{Values: map[string]string{}}
+	plain, bitnami := Layer{Kind: VariableLine, Values: map[string]string{}}, Layer{Values: map[string]string{}}
 	separators := strings.NewReplacer("___", "-", "__", "_", "_", ".")
 	for _, entry := range slices.Sorted(slices.Values(environ)) {
 		name, value, _ := strings.Cut(entry, "=")
@@ -40,8 +38,8 @@ func KafkaEnvironment(environ []string) (layer Layer, used, unknown []string) {
 		target.Values[key] = strings.TrimSpace(value)
 		used = append(used, name)
 	}
-	layer = origin.As(origin.Variable, Layer{Origin: "KAFKA_ variables", Values: Merge(bitnami, plain)})
-	isInEffect := func(line origin.Line) bool { return layer.Values[line.Key] == line.Value }
-	layer.addOverridden(slices.DeleteFunc(origin.As(origin.Variable, plain).lines(), isInEffect))
+	layer = Layer{Origin: "KAFKA_ variables", Kind: VariableLine, Values: Merge(bitnami, plain)}
+	isInEffect := func(line Line) bool { return layer.Values[line.Key] == line.Value }
+	layer.addOverridden(slices.DeleteFunc(plain.lines(), isInEffect))
 	return layer, used, unknown
 }

@@ -5,14 +5,14 @@ import (
 	"regexp"
 	"strings"
 	"sync"
-
-	"gregor/internal/admin/origin"
 )
 
 // Layer is a set of values from one place. Keys are Kafka's names.
 type Layer struct {
 	// Origin is for messages: a file name, "environment", "--set".
 	Origin string
+	// Kind is for decisions, such as whether a line may weaken a protection. A Go program leaves it empty.
+	Kind LineKind
 	// Source is what DescribeConfigs says of these values: SourceDynamicBroker, SourceDynamicDefault, or, also for 0, SourceStatic.
 	Source Source
 	Values map[string]string
@@ -20,6 +20,9 @@ type Layer struct {
 	Lines map[string]int
 	// Repeated are keys that the file gives more than once.
 	Repeated []string
+	// Merged has the settings of a layer that was merged from several, the strongest first and with those that were
+	// overridden. Its elements must not be modified. A Go program leaves it nil.
+	Merged []Line
 
 	// resolved says that references to config providers were replaced, so what looks like one now is text.
 	resolved bool
@@ -27,8 +30,6 @@ type Layer struct {
 	references map[string]string
 	// origins has the place of each key in a layer that was merged from several.
 	origins map[string]string
-	// originRecord has the same as types, for decisions.
-	originRecord
 }
 
 func (l Layer) where(key string) string {
@@ -53,7 +54,7 @@ var serviceVariable = sync.OnceValue(func() *regexp.Regexp {
 // GREGOR_LOG_RETENTION_MS is log.retention.ms. Keys that begin with "gregor." do not repeat it: GREGOR_FAST_BOOT. Variables that begin so and
 // match no key are returned as unknown.
 func Environment(environ []string) (layer Layer, unknown []string) {
-	layer = origin.As(origin.Variable, Layer{Origin: "environment", Values: map[string]string{}})
+	layer = Layer{Origin: "environment", Kind: VariableLine, Values: map[string]string{}}
 	names := map[string]string{}
 	for _, name := range brokerCatalog().names {
 		names[variable(name)] = name

@@ -5,7 +5,6 @@ import (
 	"strings"
 	"testing"
 
-	"gregor/internal/admin/origin"
 	"gregor/internal/config/setting"
 )
 
@@ -34,19 +33,19 @@ func TestEveryBrokerKeyDeclaresItsAccess(t *testing.T) {
 
 func TestLinesSurviveMerging(t *testing.T) {
 	variables, _ := Environment([]string{"GREGOR_LISTENERS=SSL://:1"})
-	file := origin.As(origin.File, Layer{Values: map[string]string{"listeners": defaultAddr}})
+	file := Layer{Kind: FileLine, Values: map[string]string{"listeners": defaultAddr}}
 	first, _, err := NewServer(variables, file)
 	if err != nil {
 		t.Fatal(err)
 	}
 	dynamic := Layer{Source: SourceDynamicBroker, Values: map[string]string{"ssl.client.auth": "required"}}
 	second, _, err := NewServer(first.Static(), dynamic)
-	want := []origin.Line{
-		{Kind: origin.Dynamic, Key: "ssl.client.auth", Value: "required"},
-		{Kind: origin.Variable, Key: "listeners", Value: "SSL://:1"},
-		{Kind: origin.Package, Key: "listeners", Value: defaultAddr},
+	want := []Line{
+		{Kind: DynamicLine, Key: "ssl.client.auth", Value: "required"},
+		{Kind: VariableLine, Key: "listeners", Value: "SSL://:1"},
+		{Kind: PackageLine, Key: "listeners", Value: defaultAddr},
 	}
-	if got := setting.Lines.Of(second); err != nil || !slices.Equal(got, want) {
+	if got := second.Lines; err != nil || !slices.Equal(got, want) {
 		t.Errorf("got %v, %v", got, err)
 	}
 }

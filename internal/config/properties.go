@@ -9,7 +9,6 @@ import (
 	"unicode/utf16"
 	"unicode/utf8"
 
-	"gregor/internal/admin/origin"
 	"gregor/internal/files/textfile"
 )
 
@@ -29,7 +28,7 @@ type Properties struct {
 type parsed struct {
 	Properties
 	// overridden are the lines whose key comes again.
-	overridden []origin.Line
+	overridden []Line
 	// bare has the keys whose lines have no equals sign.
 	bare map[string]bool
 }
@@ -42,7 +41,7 @@ func ReadFile(path string) (Layer, error) {
 		return Layer{}, err
 	}
 	p.hideStrayPasswords()
-	layer := origin.As(origin.File, Layer{Origin: path, Values: p.Values, Lines: p.Lines, Repeated: p.Repeated})
+	layer := Layer{Origin: path, Kind: FileLine, Values: p.Values, Lines: p.Lines, Repeated: p.Repeated}
 	if len(p.overridden) > 0 {
 		layer.addOverridden(p.overridden)
 	}
@@ -115,7 +114,7 @@ func (p *parsed) add(logical string, line int) error {
 		return fmt.Errorf("line %d: value of %s: %w", line, key, err)
 	}
 	if earlier, again := p.Values[key]; again {
-		p.overridden = append(p.overridden, origin.Line{Kind: origin.File, Key: key, Value: strings.TrimSpace(earlier)})
+		p.overridden = append(p.overridden, Line{Kind: FileLine, Key: key, Value: strings.TrimSpace(earlier)})
 		p.Repeated = append(p.Repeated, key)
 	}
 	p.bare[key] = !strings.Contains(logical, "=")

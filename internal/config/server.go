@@ -133,6 +133,9 @@ type Server struct {
 	// Defaults is the configuration of a topic without keys of its own.
 	Defaults Topic
 
+	// Lines are all settings that were given, the strongest first. Overridden ones are included.
+	Lines []Line
+
 	// values are the effective values of all broker keys, nil for those without one, and each setting.Derived.
 	values
 	// layers are what was given, the strongest source first, one for each source.

@@ -13,7 +13,6 @@ import (
 	"gregor/broker/internal/quorum/route"
 	"gregor/broker/internal/quorum/store"
 	"gregor/broker/internal/storage/metadatadir"
-	"gregor/internal/admin/origin"
 	"gregor/internal/config"
 	"gregor/internal/protocol/voters"
 )
@@ -58,9 +57,9 @@ func (n *Node) findVoters(ctx context.Context) (err error) {
 	if err != nil {
 		return err
 	}
-	n.address = origin.As(origin.Derived, config.Layer{Origin: "controller.quorum.voters", Values: map[string]string{
+	n.address = config.Layer{Origin: "controller.quorum.voters", Kind: config.DerivedLine, Values: map[string]string{
 		"gregor.cluster": strings.Join(nodes, ","), "gregor.cluster.address": own,
-	}})
+	}}
 	if conf, _, err = config.NewServer(n.address, conf.Static()); err == nil {
 		settings.SetStatic(conf)
 	}

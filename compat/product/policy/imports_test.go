@@ -29,17 +29,17 @@ func mayImport() map[string][]string {
 		"internal/spill": {"log/diskroom", "log/diskturn", "log/vfs"},
 
 		"broker": {"broker", "wire", "log", "internal/admin/declared", "log/diskturn", "internal/login",
-			"internal/admin/origin", "internal/problem"},
+			"internal/problem"},
 		brokerAreas:              {"broker/", "wire", "log", "internal"},
 		brokerAreas + "/testkit": {"broker", "wire", "log", "internal"},
 		// The public packages see neither sockets nor files, except the two that read Kafka's directories.
 		"broker/": {"broker/", "internal/files/osfile", "internal/files/spare", "internal/files/textfile", "internal/limits",
-			"internal/login/lockout", "internal/admin/origin", "internal/protocol/voters"},
+			"internal/login/lockout", "internal/protocol/voters"},
 		"internal/meta/kraft":           {"broker/", "internal/files", "log/batch", "log/vfs"},
 		"broker/internal/offline/adopt": {"broker/", "log", "internal/admin", "internal/files", "internal/logapi"},
 
 		"cmd": {"broker", "internal/problem/advice", "internal/problem/paste", "internal/problem/readiness",
-			"internal/limits/units", "log/mounts", "internal/files/ownership", "internal/admin/origin",
+			"internal/limits/units", "log/mounts", "internal/files/ownership",
 			"internal/sockerr", commandAreas},
 		commandAreas: {"broker", "log", "internal", commandAreas},
 

@@ -5,16 +5,12 @@ import (
 	"slices"
 	"strconv"
 	"strings"
-
-	"gregor/internal/admin/origin"
 )
 
 // What package config has for package protection.
 const (
 	// AccessKeys are the broker keys that have a bearing on access.
 	AccessKeys Derived[[]AccessKey] = "access keys"
-	// Lines are all settings that were given, the strongest first. Overridden ones are included.
-	Lines Derived[[]origin.Line] = "lines"
 )
 
 // AccessKey is a broker key with its declaration.

@@ -6,7 +6,6 @@ import (
 	"slices"
 	"strings"
 
-	"gregor/internal/admin/origin"
 	"gregor/internal/config"
 	"gregor/internal/config/setting"
 	"gregor/internal/problem/paste"
@@ -100,23 +99,23 @@ func (s State) decidingLine(conf *config.Server, g Gap) (line string, decides bo
 	}
 	// The listener of the packages would be no decision in a file.
 	isDefault := key == listenersKey && value == defaultOf(conf, listenersKey)
-	isNew := !s.had(origin.Line{Kind: origin.File, Key: key, Value: value}) &&
-		!s.had(origin.Line{Kind: origin.Argument, Key: key, Value: value})
+	isNew := !s.had(config.Line{Kind: config.FileLine, Key: key, Value: value}) &&
+		!s.had(config.Line{Kind: config.ArgumentLine, Key: key, Value: value})
 	kind := lineOf(conf, g.source).Kind
 	// A line with a listener's prefix overrides a general one from any place.
-	isEmptied := g.source.Value == "" && (kind == origin.File || g.source.Key != key)
-	isHidden := g.source.Given() && kind != origin.Derived && !isEmptied
+	isEmptied := g.source.Value == "" && (kind == config.FileLine || g.source.Key != key)
+	isHidden := g.source.Given() && kind != config.DerivedLine && !isEmptied
 	return key + "=" + value, isNew && !isDefault && !isHidden && (value != "" || g.key.EmptyIsAValue)
 }
 
 // waiverLine repeats a key if the same line was already there, so that it is a new one.
 func (s State) waiverLine(keys []string) string {
-	line := origin.Line{Key: setting.GiveUp.Name, Value: strings.Join(keys, ",")}
-	wasThere := func(kind origin.Kind) bool {
+	line := config.Line{Key: setting.GiveUp.Name, Value: strings.Join(keys, ",")}
+	wasThere := func(kind config.LineKind) bool {
 		line.Kind = kind
 		return s.had(line)
 	}
-	for wasThere(origin.File) || wasThere(origin.Argument) {
+	for wasThere(config.FileLine) || wasThere(config.ArgumentLine) {
 		line.Value += "," + keys[0]
 	}
 	return line.Key + "=" + line.Value
@@ -126,7 +125,7 @@ func (s State) waiverLine(keys []string) string {
 func (s State) slip(conf *config.Server, g Gap) string {
 	source, line := g.source, lineOf(conf, g.source)
 	switch {
-	case line.Kind == origin.Incomplete, line.Kind == origin.Variable && source.Value == "":
+	case line.Kind == config.IncompleteLine, line.Kind == config.VariableLine && source.Value == "":
 		return fmt.Sprintf("a variable for %s is empty (%s)", source.Key, source.Origin)
 	case source.Given() && source.Value == "":
 		return fmt.Sprintf("the value of %s was lost (%s)", source.Key, source.Origin)
@@ -134,23 +133,23 @@ func (s State) slip(conf *config.Server, g Gap) string {
 		return "the chart's values have lost tls, auth or a key of config"
 	case !hasOwnSettings(conf) && !conf.Lookup("", "", "advertised.listeners").Given():
 		return "--config was forgotten, or its file is empty, replaced or not mounted"
-	case line.Kind == origin.Flag && line.Key == listenersKey:
+	case line.Kind == config.FlagLine && line.Key == listenersKey:
 		return "--listen has taken the place of listeners"
-	case line.Kind == origin.Package:
+	case line.Kind == config.PackageLine:
 		return fmt.Sprintf("%s is back at its default (%s)", source.Key, source.Origin)
-	case source.Given() && line.Kind != origin.Derived:
+	case source.Given() && line.Kind != config.DerivedLine:
 		return fmt.Sprintf("a line or variable was lost that overrode or completed %s (%s)", source.Key, source.Origin)
 	}
 	return "the line or variable for " + g.key.Name + " was removed or mistyped"
 }
 
 func isFromChart(conf *config.Server) bool {
-	return lineOf(conf, conf.Lookup("", "", protocolsKey)).Kind == origin.Chart
+	return lineOf(conf, conf.Lookup("", "", protocolsKey)).Kind == config.ChartLine
 }
 
 func hasFile(conf *config.Server) bool {
-	return slices.ContainsFunc(setting.Lines.Of(conf), func(line origin.Line) bool {
-		return line.Kind == origin.File || line.Kind == origin.Package
+	return slices.ContainsFunc(conf.Lines, func(line config.Line) bool {
+		return line.Kind == config.FileLine || line.Kind == config.PackageLine
 	})
 }
 

@@ -3,7 +3,6 @@ package protection
 import (
 	"slices"
 
-	"gregor/internal/admin/origin"
 	"gregor/internal/config"
 	"gregor/internal/config/setting"
 )
@@ -82,18 +81,18 @@ func (s State) isWaived(conf *config.Server, l loss) bool {
 // it admitted less together with a line that is now lost.
 func (s State) isNewlyWritten(conf *config.Server, given config.Setting, access setting.Access) bool {
 	line := lineOf(conf, given)
-	resolved := origin.Line{Kind: line.Kind, Key: line.Key, Value: given.Value}
+	resolved := config.Line{Kind: line.Kind, Key: line.Key, Value: given.Value}
 	return isWritten(conf, given, access) && !s.had(line) && !s.had(resolved)
 }
 
 // isWritten reports whether a person has written a setting, as opposed to a default, or a variable that is empty.
 func isWritten(conf *config.Server, given config.Setting, access setting.Access) bool {
 	switch lineOf(conf, given).Kind {
-	case origin.Argument, origin.File, origin.Dynamic:
+	case config.ArgumentLine, config.FileLine, config.DynamicLine:
 		return given.Value != "" || access.EmptyIsAValue
-	case origin.Variable, origin.Alias:
+	case config.VariableLine, config.AliasLine:
 		return given.Value != ""
-	case origin.Flag: // the person has chosen the address, but not the protocol
+	case config.FlagLine: // the person has chosen the address, but not the protocol
 		return access.Order == setting.Address
 	}
 	return false
@@ -116,7 +115,7 @@ func hasOwnSettings(conf *config.Server) bool {
 	if isWritten(conf, conf.Lookup("", "", listenersKey), setting.Access{}) {
 		return true
 	}
-	return slices.ContainsFunc(setting.Lines.Of(conf), func(line origin.Line) bool {
-		return line.Kind == origin.File && line.Key != "log.dirs"
+	return slices.ContainsFunc(conf.Lines, func(line config.Line) bool {
+		return line.Kind == config.FileLine && line.Key != "log.dirs"
 	})
 }

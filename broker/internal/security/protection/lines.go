@@ -7,19 +7,18 @@ import (
 	"slices"
 	"strings"
 
-	"gregor/internal/admin/origin"
 	"gregor/internal/config"
 	"gregor/internal/config/setting"
 )
 
 // lineOf returns the line that gives a setting. For one that is not given, its key is empty.
-func lineOf(conf *config.Server, s config.Setting) origin.Line {
-	for _, line := range setting.Lines.Of(conf) {
+func lineOf(conf *config.Server, s config.Setting) config.Line {
+	for _, line := range conf.Lines {
 		if s.Given() && line.Key == s.Key {
 			return line
 		}
 	}
-	return origin.Line{Kind: origin.Derived}
+	return config.Line{Kind: config.DerivedLine}
 }
 
 // lineDigests returns the value of State.Lines. A line that is in effect counts with the value that config providers
@@ -28,8 +27,8 @@ func lineOf(conf *config.Server, s config.Setting) origin.Line {
 // A secret is known only by its place, so this is the one moment at which two of them can be compared. A line with the
 // secret that is in effect is not overridden, and is left out. It can then take over from the other line.
 func lineDigests(conf *config.Server) (digests []string) {
-	inEffect := map[string]origin.Line{}
-	for _, line := range setting.Lines.Of(conf) {
+	inEffect := map[string]config.Line{}
+	for _, line := range conf.Lines {
 		if !bearsOnAccess(conf, line.Key) {
 			continue
 		}
@@ -57,15 +56,15 @@ func bearsOnAccess(conf *config.Server, name string) bool {
 }
 
 // had reports whether a line was there while the data was secured.
-func (s State) had(line origin.Line) bool { return slices.Contains(s.Lines, lineDigest(line)) }
+func (s State) had(line config.Line) bool { return slices.Contains(s.Lines, lineDigest(line)) }
 
-func lineDigest(line origin.Line) string {
+func lineDigest(line config.Line) string {
 	return digest(string(line.Kind), line.Key, valueDigest(line, line.Value))
 }
 
 // valueDigest tells values apart without anything from which a secret could be guessed. A secret is known only by its
 // place, and a URL without its login and its query.
-func valueDigest(line origin.Line, value string) string {
+func valueDigest(line config.Line, value string) string {
 	if config.IsSecret(line.Key) {
 		return digest(string(line.Kind), line.Key)
 	}

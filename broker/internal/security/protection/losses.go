@@ -5,7 +5,6 @@ import (
 	"slices"
 	"strings"
 
-	"gregor/internal/admin/origin"
 	"gregor/internal/config"
 	"gregor/internal/config/setting"
 )
@@ -142,7 +141,7 @@ func (s State) hasChosenProtocols(conf *config.Server) bool {
 // nothing of the address to listen on, and changes with the machine, so it decides nothing for the other listeners.
 func (s State) sourceOfListener(conf *config.Server, l config.Listener, source config.Setting) config.Setting {
 	listeners := conf.Lookup("", "", listenersKey)
-	if listeners.Given() && lineOf(conf, listeners).Kind == origin.Derived && !s.hasListener(l.Name) {
+	if listeners.Given() && lineOf(conf, listeners).Kind == config.DerivedLine && !s.hasListener(l.Name) {
 		return conf.Lookup("", "", "advertised.listeners")
 	}
 	return source

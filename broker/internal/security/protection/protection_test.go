@@ -8,7 +8,6 @@ import (
 	"strings"
 	"testing"
 
-	"gregor/internal/admin/origin"
 	"gregor/internal/config"
 	"gregor/internal/config/setting"
 	"gregor/internal/meta"
@@ -73,10 +72,11 @@ func trySettings(t *testing.T, text string) (*config.Server, error) {
 		}
 		layer, err := config.Settings(kind, []string{pair})
 		must(t, err)
-		if origin.Kind(kind) == origin.Dynamic {
+		layer.Kind = config.LineKind(kind)
+		if layer.Kind == config.DynamicLine {
 			layer.Source = config.SourceDynamicBroker
 		}
-		layers = append(layers, origin.As(origin.Kind(kind), layer))
+		layers = append(layers, layer)
 	}
 	path := filepath.Join(t.TempDir(), "server.properties")
 	must(t, os.WriteFile(path, []byte(file.String()), 0o600))

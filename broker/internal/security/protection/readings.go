@@ -7,7 +7,6 @@ import (
 	"strconv"
 	"strings"
 
-	"gregor/internal/admin/origin"
 	"gregor/internal/config"
 	"gregor/internal/config/setting"
 )
@@ -159,7 +158,7 @@ func clientAuth(conf *config.Server, listener string) string {
 
 func (r reading) findSource(conf *config.Server) config.Setting {
 	own := conf.Lookup(r.listener.Name, r.mechanism, r.key.Name)
-	if own.Value != "" && lineOf(conf, own).Kind != origin.Derived {
+	if own.Value != "" && lineOf(conf, own).Kind != config.DerivedLine {
 		return own
 	}
 	for _, key := range r.key.Fallbacks {

@@ -8,7 +8,6 @@ import (
 	"slices"
 
 	"gregor/broker/internal/core/configsync"
-	"gregor/internal/admin/origin"
 	"gregor/internal/config"
 )
 
@@ -63,7 +62,7 @@ func (m *Manager) Reload(ctx context.Context, layers ...config.Layer) (Reloaded,
 		}
 	}
 	// A line that waits for the restart must still count as newly written then.
-	origin.Restore(&static, new(m.Current().Static()), r.Restart)
+	static.RestoreLines(m.Current().Static(), r.Restart)
 	stored, err := m.replaceStatic(ctx, static)
 	if err != nil {
 		return Reloaded{}, err

@@ -30,10 +30,9 @@ func (l *local) describeSettings(t *replica.Topic) configview.Settings {
 	server, overrides := l.Settings(), t.Overrides()
 	var items []configview.Setting
 	for _, e := range configapi.TopicInForce(t.Config(), server.DescribeTopic(overrides, nil)) {
-		origin := server.TopicOrigin(overrides, e.Name)
 		s := configview.Setting{
 			Name: e.Name, Value: e.Value, Type: e.Type.String(), Description: e.Documentation,
-			Source: configview.SourceOf(origin.Source), SourceKey: origin.Name, Sensitive: e.Sensitive,
+			Source: configview.SourceOf(e.Origin.Source), SourceKey: e.Origin.Name, Sensitive: e.Sensitive,
 		}
 		if s.Source == configview.FromTopic {
 			if without := server.DescribeTopic(nil, []string{e.Name}); len(without) > 0 {

@@ -7,7 +7,7 @@ import (
 	"slices"
 	"strings"
 
-	"gregor/internal/admin/origin"
+	"gregor/internal/config"
 	"gregor/internal/files/textfile"
 )
 
@@ -19,7 +19,7 @@ type image struct {
 	root    string // of the file system
 	environ []string
 	values  map[string]string // the settings of the environment, to which the derived ones are added
-	lines   []origin.Line     // their origins, the strongest first
+	lines   []config.Line     // their origins, the strongest first
 	used    []string          // the variables that have had an effect
 }
 
@@ -35,22 +35,22 @@ func (i *image) fill(key, value string) {
 	switch {
 	case value == "":
 	case i.values[key] == "":
-		i.set(origin.Alias, key, value)
+		i.set(config.AliasLine, key, value)
 	default:
-		i.lines = append(i.lines, origin.Line{Kind: origin.Alias, Key: key, Value: value})
+		i.lines = append(i.lines, config.Line{Kind: config.AliasLine, Key: key, Value: value})
 	}
 }
 
 // assume is fill for a default of the image.
 func (i *image) assume(key, value string) {
 	if i.values[key] == "" {
-		i.set(origin.Derived, key, value)
+		i.set(config.DerivedLine, key, value)
 	}
 }
 
-func (i *image) set(kind origin.Kind, key, value string) {
+func (i *image) set(kind config.LineKind, key, value string) {
 	i.values[key] = value
-	i.lines = slices.Insert(i.lines, 0, origin.Line{Kind: kind, Key: key, Value: value})
+	i.lines = slices.Insert(i.lines, 0, config.Line{Kind: kind, Key: key, Value: value})
 }
 
 // listeners returns the security protocol of each listener that gregor opens, by name in upper case.

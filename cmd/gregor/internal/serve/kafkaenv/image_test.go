@@ -9,7 +9,7 @@ import (
 	"strings"
 	"testing"
 
-	"gregor/internal/admin/origin"
+	"gregor/internal/config"
 )
 
 // derive returns the settings, the log and the error of an environment as lines, with paths as in a container.
@@ -138,12 +138,13 @@ func TestOriginsOfDerivedSettings(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	kinds := map[string][]origin.Kind{}
-	for _, line := range origin.Merged(&layer) {
+	kinds := map[string][]config.LineKind{}
+	for _, line := range layer.Merged {
 		kinds[line.Key] = append(kinds[line.Key], line.Kind)
 	}
-	for key, want := range map[string][]origin.Kind{
-		"ssl.client.auth": {origin.Variable, origin.Alias}, "sasl.enabled.mechanisms": {origin.Derived}, jaas: {origin.Alias},
+	for key, want := range map[string][]config.LineKind{
+		"ssl.client.auth":         {config.VariableLine, config.AliasLine},
+		"sasl.enabled.mechanisms": {config.DerivedLine}, jaas: {config.AliasLine},
 	} {
 		if !slices.Equal(kinds[key], want) {
 			t.Errorf("%s: got %q, want %q", key, kinds[key], want)

@@ -4,7 +4,6 @@ import (
 	"regexp"
 	"strings"
 
-	"gregor/internal/admin/origin"
 	"gregor/internal/config"
 )
 
@@ -18,5 +17,5 @@ func JAASFile(environ []string, settings map[string]string) (layer config.Layer,
 		return layer, false
 	}
 	path := strings.TrimPrefix(strings.Trim(found[len(found)-1][1], `"'`), "file:")
-	return origin.As(origin.Variable, config.Layer{Origin: "KAFKA_OPTS", Values: map[string]string{key: path}}), true
+	return config.Layer{Origin: "KAFKA_OPTS", Kind: config.VariableLine, Values: map[string]string{key: path}}, true
 }

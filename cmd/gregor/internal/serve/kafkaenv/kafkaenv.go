@@ -8,7 +8,6 @@ import (
 	"slices"
 	"strings"
 
-	"gregor/internal/admin/origin"
 	"gregor/internal/config"
 	"gregor/internal/login/jaas"
 )
@@ -32,14 +31,14 @@ func Settings(environ []string, logger *slog.Logger) (config.Layer, error) {
 
 func settingsBelow(root string, environ []string, logger *slog.Logger) (config.Layer, error) {
 	layer, _, ignored := config.KafkaEnvironment(environ)
-	i := &image{root: root, environ: environ, values: layer.Values, lines: origin.Merged(&layer)}
+	i := &image{root: root, environ: environ, values: layer.Values, lines: layer.Merged}
 	i.used = []string{dataDirVariable, fileVariable, configDirVariable, "KAFKA_HOME"}
 	i.bitnamiAliases()
 	if err := cmp.Or(i.secretsFolder(), i.bitnamiTLS(), i.bitnamiUsers()); err != nil {
 		return layer, err
 	}
 	i.createTopics()
-	origin.SetMerged(&layer, i.lines)
+	layer.Merged = i.lines
 	if options := lookup(environ, "KAFKA_OPTS"); jaas.ConfigFile(options) != "" ||
 		strings.Contains(options, "-Djavax.net.ssl.trustStore=") {
 		i.take("KAFKA_OPTS")
@@ -78,7 +77,7 @@ func Defaults(environ []string, settings map[string]string) (config.Layer, error
 		values["controller.listener.names"] = "CONTROLLER"
 	}
 	addVoters(values, settings)
-	layer := origin.As(origin.Derived, config.Layer{Origin: "--kafka-env", Values: values})
+	layer := config.Layer{Origin: "--kafka-env", Kind: config.DerivedLine, Values: values}
 	return layer, checkZooKeeperSecurity(environ, settings)
 }
 

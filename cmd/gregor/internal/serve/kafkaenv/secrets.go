@@ -5,7 +5,7 @@ import (
 	"path/filepath"
 	"strings"
 
-	"gregor/internal/admin/origin"
+	"gregor/internal/config"
 )
 
 // secretsFolder reads the variables with which the apache/kafka and Confluent images name stores, and files with their
@@ -44,13 +44,13 @@ func (i *image) secretsFolder() error {
 			return fmt.Errorf("%s names no file in %s; mount that folder, and give the name of a file in it",
 				v.variable, filepath.Join(i.root, "etc/kafka/secrets"))
 		case strings.HasSuffix(v.variable, "_FILENAME"):
-			i.set(origin.Alias, v.key, path)
+			i.set(config.AliasLine, v.key, path)
 		default:
 			password, err := readSecret(v.variable, path)
 			if err != nil {
 				return err
 			}
-			i.set(origin.Alias, v.key, password)
+			i.set(config.AliasLine, v.key, password)
 		}
 	}
 	return nil

@@ -1,7 +1,6 @@
 package kafkaenv
 
 import (
-	"gregor/internal/admin/origin"
 	"gregor/internal/config"
 	"gregor/internal/login/jaas"
 )
@@ -14,7 +13,7 @@ func TrustStore(environ []string, settings map[string]string) (layer config.Laye
 	if _, given := settings[location]; given || path == "" {
 		return layer, false
 	}
-	layer = origin.As(origin.Variable, config.Layer{Origin: "KAFKA_OPTS", Values: map[string]string{location: path}})
+	layer = config.Layer{Origin: "KAFKA_OPTS", Kind: config.VariableLine, Values: map[string]string{location: path}}
 	secret, _ := jaas.SystemProperty(options, "javax.net.ssl.trustStorePassword")
 	if _, given := settings[password]; !given && secret != "" {
 		layer.Values[password] = secret
