@@ -29,7 +29,6 @@ import (
 	"gregor/broker/internal/storage/maintenance"
 	"gregor/broker/internal/storage/temporary"
 	"gregor/internal/config"
-	"gregor/internal/config/setting"
 	"gregor/internal/limits/quota"
 	"gregor/internal/problem/readiness"
 	"gregor/log/vfs"
@@ -102,7 +101,7 @@ func newInstance(c Config) (*instance, error) {
 		testHook: c.TestHook,
 		life:     newLifecycle(),
 	}
-	b.fs.SetCapacity(setting.DiskCapacity.Of(conf))
+	b.fs.SetCapacity(config.DiskCapacity.Of(conf))
 	if b.now == nil {
 		b.now = time.Now
 	}

@@ -7,7 +7,6 @@ import (
 	"gregor/broker/internal/coordinator/groupcoord"
 	"gregor/broker/internal/coordinator/sharecoord"
 	"gregor/broker/internal/coordinator/txncoord"
-	"gregor/internal/config/setting"
 )
 
 // coordinatorParts holds the coordinators.
@@ -33,7 +32,7 @@ func (b *instance) startCoordinators(ctx context.Context, s *services) error {
 		PartitionCount: b.store.Controller.PartitionCount,
 		Gate:           s.server.turnAway,
 	}
-	if setting.Tiering.Of(b.conf) {
+	if b.conf.Tiering {
 		s.coordinators.runtime.Barrier = new(coordinator.Barrier)
 	}
 	shares := b.startShareCoordinator(s)

@@ -8,12 +8,12 @@ import (
 	"gregor/broker/internal/mirror/link"
 	"gregor/broker/internal/replication/replica"
 	"gregor/broker/internal/tiered/bucket"
-	"gregor/internal/config/setting"
+	"gregor/internal/config"
 )
 
 // startMirror builds what copies topics from other clusters. It does nothing until a link exists.
 func (b *instance) startMirror(ctx context.Context, s *services) error {
-	keys := bucket.Keys(setting.MirrorAWSCredentials.Of(b.conf))
+	keys := bucket.Keys(config.MirrorAWSCredentials.Of(b.conf))
 	sources := link.NewSources(b.store.Tree, b.settings.Current, b.listeners.Hosts().Network, keys)
 	b.onStop(sources.Close)
 	s.linkSources = sources

@@ -6,7 +6,7 @@ import (
 	"gregor/broker/internal/mirror/control"
 	"gregor/broker/internal/mirror/progress"
 	"gregor/broker/internal/tiered/bucket"
-	"gregor/internal/config/setting"
+	"gregor/internal/config"
 )
 
 // startMirrorControl answers the questions about links, and runs the links while this broker is the controller.
@@ -31,7 +31,7 @@ func (b *instance) startMirrorControl(_ context.Context, s *services) error {
 		Progress:   stores,
 		ACLs:       s.acls,
 		Entities:   s.server.entityConfigs,
-		AWSKeys:    bucket.Keys(setting.MirrorAWSCredentials.Of(b.conf)),
+		AWSKeys:    bucket.Keys(config.MirrorAWSCredentials.Of(b.conf)),
 		Guards:     &s.linkSources.Guards,
 		Questions:  s.inspection.questions,
 		Report:     s.mirror.Report,

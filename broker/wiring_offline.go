@@ -7,7 +7,7 @@ import (
 	"gregor/broker/internal/controlplane/zookeeper"
 	"gregor/broker/internal/core/testhook"
 	"gregor/broker/internal/offline/bootstrap"
-	"gregor/internal/config/setting"
+	"gregor/internal/config"
 	"gregor/internal/problem"
 )
 
@@ -34,8 +34,8 @@ func (b *instance) newStore() *bootstrap.Store {
 // prepareDataDir creates the temporary directory if there is one, and warns if the data is less safe than it may seem.
 func (b *instance) prepareDataDir(context.Context, *services) error {
 	switch {
-	case b.tempDir != nil && !setting.DevMode.Of(b.conf):
-		b.logger.Warn("all data is deleted when the broker stops; to keep it, remove "+setting.TemporaryData.Name,
+	case b.tempDir != nil && !config.DevMode.Of(b.conf):
+		b.logger.Warn("all data is deleted when the broker stops; to keep it, remove "+config.TemporaryData.Name(),
 			"dir", b.conf.LogDir)
 	case b.tempDir == nil && runtime.GOOS == "windows":
 		b.logger.Warn("on Windows, gregor is for development only; keep data that matters on Linux", "dir", b.conf.LogDir)

@@ -15,7 +15,7 @@ import (
 	"gregor/broker/internal/tiered/reader"
 	"gregor/broker/internal/tiered/remotelog"
 	"gregor/broker/internal/tiered/segments"
-	"gregor/internal/config/setting"
+	"gregor/internal/config"
 	"gregor/log/diskturn"
 )
 
@@ -33,10 +33,10 @@ type tieredParts struct {
 // openBucket refuses an empty disk beside a bucket that has been used. It comes before anything is written to that disk,
 // so that gregor backup restore accepts it. An empty node of a cluster may be joining, so the quorum checks it later.
 func (b *instance) openBucket(ctx context.Context, s *services) error {
-	if !setting.Tiering.Of(b.conf) {
+	if !b.conf.Tiering {
 		return nil
 	}
-	location := setting.RemoteStore.Of(b.conf)
+	location := b.conf.RemoteStore
 	objects, err := bucket.Open(ctx, location)
 	if err != nil {
 		return err
@@ -60,14 +60,14 @@ func (b *instance) checkBucketVacant(ctx context.Context, s *services) error {
 		return nil
 	}
 	if err := owner.CheckVacant(ctx, objectstore.Retrying(s.tiered.bucket, b.reportWaitForBucket)); err != nil {
-		return fmt.Errorf("gregor.remote.url=%s: %w", setting.RemoteStore.Of(b.conf), err)
+		return fmt.Errorf("gregor.remote.url=%s: %w", b.conf.RemoteStore, err)
 	}
 	return nil
 }
 
 // bucketMayHoldCluster is false for a file that was written for Kafka's plugin, with which gregor has always started.
 func (b *instance) bucketMayHoldCluster() bool {
-	return !setting.RemoteStore.Of(b.conf).FromPlugin || setting.RemoteBackup.Of(b.conf)
+	return !b.conf.RemoteStore.FromPlugin || config.RemoteBackup.Of(b.conf)
 }
 
 // hasEmptyDisk does not count users, which may be added before the first start.
@@ -79,7 +79,7 @@ func (b *instance) hasEmptyDisk(ctx context.Context) bool {
 func (b *instance) reportWaitForBucket(cause error) {
 	b.reportProgress("waiting for the remote store")
 	b.logger.Warn("waiting for the remote store, which may have the data that this empty broker lacks",
-		"store", setting.RemoteStore.Of(b.conf).String(), "error", cause)
+		"store", b.conf.RemoteStore.String(), "error", cause)
 }
 
 // checkDrill finds out whether the broker was restored with --read-only. That holds without tiered storage too.
@@ -101,7 +101,7 @@ func (b *instance) startTiered(ctx context.Context, s *services) (err error) {
 		objects.AskForRoom(s.storage.disks)
 	}
 	own := owner.Config{
-		Store: s.tiered.bucket, Location: setting.RemoteStore.Of(b.conf), Tree: b.store.Tree, ClusterID: b.ClusterID(),
+		Store: s.tiered.bucket, Location: b.conf.RemoteStore, Tree: b.store.Tree, ClusterID: b.ClusterID(),
 		NodeID: b.store.NodeID, Logger: b.logger, InitialDelay: b.conf.FirstRetentionCheck, ReadOnly: s.tiered.drill,
 		Empty: len(b.store.Topics) == 0 && b.bucketMayHoldCluster(), Waiting: b.reportWaitForBucket,
 	}

@@ -9,7 +9,7 @@ import (
 	"gregor/broker/internal/backup/refill"
 	"gregor/broker/internal/backup/restore"
 	"gregor/broker/internal/tiered/objectstore"
-	"gregor/internal/config/setting"
+	"gregor/internal/config"
 	"gregor/internal/problem/readiness"
 	"gregor/log/logdir"
 )
@@ -44,7 +44,7 @@ func (b *instance) startBackup(_ context.Context, s *services) error {
 
 // prepareRefill lets the bucket make up for logs that are lost at the start, or short after an unclean election.
 func (b *instance) prepareRefill(_ context.Context, s *services) error {
-	if s.tiered.bucket == nil || !setting.RemoteBackup.Of(b.conf) {
+	if s.tiered.bucket == nil || !config.RemoteBackup.Of(b.conf) {
 		return nil
 	}
 	newRefiller := func() *refill.Refiller { // Tree and Dirs are not open yet
@@ -61,7 +61,7 @@ func (b *instance) prepareRefill(_ context.Context, s *services) error {
 		if err := refiller.AtStart(ctx, logs); err != nil {
 			return err
 		}
-		if setting.BackupScope.Of(b.settings.Current()) == setting.ScopeTiered {
+		if config.BackupScope.Of(b.settings.Current()) == config.ScopeTiered {
 			return nil
 		}
 		return refiller.CatchUpOldCopies(ctx, logs)
@@ -71,7 +71,7 @@ func (b *instance) prepareRefill(_ context.Context, s *services) error {
 
 // restoreIfEmpty does what gregor backup restore would, if the settings ask for it.
 func (b *instance) restoreIfEmpty(ctx context.Context, bucket objectstore.Store) error {
-	mode := setting.RestoreIfEmpty.Of(b.conf)
+	mode := config.RestoreIfEmpty.Of(b.conf)
 	if mode == "false" {
 		return nil
 	}

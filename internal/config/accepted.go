@@ -4,8 +4,6 @@ import (
 	_ "embed"
 	"strconv"
 	"strings"
-
-	"gregor/internal/config/setting"
 )
 
 // What happens instead of what a key of Kafka asks for.
@@ -75,7 +73,7 @@ func acceptedKeys() []key {
 
 func acceptedKey(fields []string, reason string) key {
 	k := key{name: fields[0], typ: typeNamed(fields[1]), idle: reason, doc: "No effect: " + reason + "."}
-	k.access = setting.Unrelated() // it has no effect
+	k.access = Unrelated() // it has no effect
 	switch fields[2] {
 	case "-":
 		k.null = true
@@ -88,7 +86,7 @@ func acceptedKey(fields []string, reason string) key {
 		case "dynamic":
 			k.dynamic = true
 		case "listeners":
-			k.access = setting.By(setting.Contributes)
+			k.access = By(Contributes)
 		case "hidden":
 			k.hidden = true
 		default:

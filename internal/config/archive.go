@@ -4,7 +4,6 @@ import (
 	"path/filepath"
 	"time"
 
-	"gregor/internal/config/setting"
 	"gregor/internal/protocol/topickey"
 )
 
@@ -14,24 +13,45 @@ const (
 
 func archiveKeys() []key {
 	return []key{
-		{name: archiveDir, typ: String, null: true, access: setting.Unrelated(),
+		{name: archiveDir, typ: String, null: true, access: Unrelated(),
 			doc: "Folder for the expired segments of topics with gregor.archive. It must be outside log.dirs. " +
 				"The brokers of a cluster may share one."},
-		{name: "gregor.archive.compression", typ: String, def: "none", rule: oneOf{"none", "zstd"}, access: setting.Unrelated(),
+		{name: "gregor.archive.compression", typ: String, def: "none", rule: oneOf{"none", "zstd"}, access: Unrelated(),
 			doc: "Compression of each archived segment as a whole."},
-		{name: "gregor.archive.retention.ms", typ: Long, def: "-1", rule: atLeast(-1), access: setting.Unrelated(),
+		{name: "gregor.archive.retention.ms", typ: Long, def: "-1", rule: atLeast(-1), access: Unrelated(),
 			doc: "Milliseconds that a segment stays in the archive, from when it was archived. -1 is for ever."},
 	}
 }
 
-func topicArchiveKeys() []key {
-	return []key{
-		{name: topickey.Archive, typ: Boolean, def: "false", hidden: true,
+func topicArchiveKeys() []TopicKey {
+	return []TopicKey{{
+		key: key{name: topickey.Archive, def: "false", hidden: true,
 			doc: "Copy expired segments to gregor.archive.dir before retention deletes them."},
-		{name: topickey.Restoring, typ: Boolean, def: "false", hidden: true,
-			doc: "Set by gregor data archive restore while it runs. The topic then takes only batches " +
-				"that name their offsets."},
-	}
+		field: field(func(t *Topic, v bool) { t.Archive = v }),
+
+		OlderBrokers: OlderBrokers{
+			// The archive came in the same release as delayed delivery.
+			Capability: DeliveryCapability, OnlyIf: "true",
+			Harm: "would delete expired segments without archiving them",
+		},
+		Mirror:   Copied,
+		InKafka:  InKafka{Ignored: true, OnlyIf: "true", Deletes: "expired records without archiving them"},
+		Internal: unrestricted(),
+		Cleanup:  Cleanup{Decides: Yes, UsesState: Yes, BlocksImport: No, Holds: No},
+		Depends: Dependencies{
+			check: checkArchive, Rule: ArchiveRule, MainKey: NoMainKey, Feature: ArchiveFeature,
+		},
+	}, {
+		key: key{name: topickey.Restoring, def: "false", hidden: true,
+			doc: "Set by gregor data archive restore while it runs. The topic then takes only batches that " +
+				"name their offsets."},
+		field: field(func(t *Topic, v bool) { t.Restoring = v }),
+
+		OlderBrokers: OlderBrokers{Unchecked: "only a restore sets it, for as long as it runs"},
+		Mirror:       NeverCopied, InKafka: ignored(),
+		Cleanup: noCleanup(), Internal: mustBe("false"),
+		Depends: Dependencies{check: noConflict, Rule: TieringRule, MainKey: NoMainKey, Feature: NoFeature},
+	}}
 }
 
 // Archive says where and how expired segments are archived.
@@ -82,7 +102,7 @@ func resolved(path string) string {
 
 // checkArchive does not require a folder. A broker without one must still learn that a topic is archived, or it would
 // delete the topic's segments; only requests that ask for an archive there are refused.
-func (s *Server) checkArchive(t *Topic) error {
+func checkArchive(t *Topic) error {
 	if t.Archive && t.CleanupPolicy.Compact {
 		return &TopicError{Key: topickey.Archive, text: "A compacted topic cannot be archived, because compaction " +
 			"removes records before they expire. Set cleanup.policy=delete, or gregor.archive=false."}

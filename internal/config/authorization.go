@@ -3,8 +3,6 @@ package config
 import (
 	"slices"
 	"strings"
-
-	"gregor/internal/config/setting"
 )
 
 // Authorization is how a broker enforces ACLs.
@@ -30,19 +28,19 @@ const (
 func authorizationKeys() []key {
 	return []key{
 		{name: authorizerClass, typ: String, def: "",
-			access: setting.Access{Order: setting.Ranked, Ranks: []string{"on"}, Protection: "an authorizer",
+			access: Access{Order: Ranked, Ranks: []string{"on"}, Protection: "an authorizer",
 				EmptyIsAValue: true},
 			doc: "Set to " + StandardAuthorizer + " to enforce ACLs. Kafka's AclAuthorizer and SimpleAclAuthorizer " +
 				"mean the same. If it is empty, every request is allowed."},
 		{name: superUsers, typ: String, null: true, hidden: true,
-			access: setting.Access{Order: setting.MoreItems, Separator: ";", Where: setting.WithAuthorizer},
+			access: Access{Order: MoreItems, Separator: ";", Where: WithAuthorizer},
 			doc:    "Principals that may do everything, separated by semicolons: User:admin;User:CN=broker,O=Acme."},
 		{name: allowIfNoACL, typ: Boolean, def: "false", hidden: true,
-			access: setting.Access{Order: setting.Ranked, Ranks: []string{"false", "true"}, Where: setting.WithAuthorizer,
+			access: Access{Order: Ranked, Ranks: []string{"false", "true"}, Where: WithAuthorizer,
 				Protection: "denial by default"},
 			doc: "Whether everyone may use a resource that has no ACLs. Its first ACL then shuts out everyone else."},
 		{name: aclZooKeeper, typ: String, null: true, hidden: true,
-			access: setting.Harmless(),
+			access: Harmless(),
 			doc:    "If set, it must equal zookeeper.connect: ACLs are kept with the rest of the metadata."},
 	}
 }

@@ -9,8 +9,6 @@ import (
 	"strconv"
 	"strings"
 	"time"
-
-	"gregor/internal/config/setting"
 )
 
 const (
@@ -49,17 +47,17 @@ func (s *Server) InQuorum() bool { return len(s.Cluster.Nodes) > 0 }
 func clusterKeys() []key {
 	return []key{
 		{name: clusterKey, typ: String, null: true, hidden: true, rule: nodeList{},
-			access: setting.By(setting.Contributes),
+			access: By(Contributes),
 			doc: "Nodes of a cluster with the built-in quorum, by the addresses of their inter-broker listeners. " +
 				"The port is 9092 unless given. With it, default.replication.factor defaults to 3, " +
 				"min.insync.replicas to 2, and the listener to the port of this node's entry."},
 		{name: addressKey, typ: String, null: true, hidden: true, rule: oneNode{},
-			access: setting.By(setting.Contributes),
+			access: By(Contributes),
 			doc: "Address at which the other nodes reach this one, if advertised.listeners is not set. " +
 				"Defaults to the entry of gregor.cluster that is on this machine."},
-		{name: electionTimeoutKey, typ: Int, def: "500", hidden: true, rule: between{50, 60_000}, access: setting.Unrelated(),
+		{name: electionTimeoutKey, typ: Int, def: "500", hidden: true, rule: between{50, 60_000}, access: Unrelated(),
 			doc: "Milliseconds without a heartbeat from the leader of the quorum after which a node starts an election."},
-		{name: sessionTimeoutKey, typ: Int, def: "2000", hidden: true, rule: between{100, 600_000}, access: setting.Unrelated(),
+		{name: sessionTimeoutKey, typ: Int, def: "2000", hidden: true, rule: between{100, 600_000}, access: Unrelated(),
 			doc: "Milliseconds without a heartbeat after which the quorum considers a node dead."},
 	}
 }

@@ -9,17 +9,42 @@ import (
 // MaxDeliveryDelayMs is the longest time that a record can be asked to wait for delivery: 366 days.
 const MaxDeliveryDelayMs = 366 * 24 * hour
 
-func topicDeliveryKeys() []key {
-	return []key{
-		{name: topickey.DeliverTo, typ: String, hidden: true,
-			doc: "Topic to which each record of this topic is appended when it is due. Records are kept until then, " +
-				"and their timestamp is the broker's clock (LogAppendTime)."},
-		{name: topickey.DeliverAfterMs, typ: Long, def: "0", hidden: true, rule: between{0, MaxDeliveryDelayMs},
-			doc: "Milliseconds that a record waits after it was appended, unless a header gives it a time of its own."},
-		{name: topickey.DeliverHeaders, typ: Boolean, def: "false", hidden: true,
+func topicDeliveryKeys() []TopicKey {
+	return []TopicKey{{
+		key: key{name: topickey.DeliverTo, hidden: true,
+			doc: "Topic to which each record of this topic is appended when it is due. Records are kept until " +
+				"then, and their timestamp is the broker's clock (LogAppendTime)."},
+		field: field(func(t *Topic, v string) { t.Delivery.To = v }),
+
+		OlderBrokers: ownRule(), Mirror: Copied, InKafka: ignoredAndDeletes("records that wait for delivery"),
+		Internal: mustBe(""),
+		Cleanup:  Cleanup{Decides: No, UsesState: No, BlocksImport: No, Holds: No},
+		Depends: Dependencies{
+			check: checkDelivery, Rule: DeliveryRule, MainKey: NoMainKey, Feature: NoFeature,
+		},
+	}, {
+		key: key{name: topickey.DeliverAfterMs, def: "0", hidden: true, rule: between{0, MaxDeliveryDelayMs},
+			doc: "Milliseconds that a record waits after it was appended, unless a header gives it a time of " +
+				"its own."},
+		field: field(func(t *Topic, v int64) { t.Delivery.AfterMs = v }),
+
+		OlderBrokers: ownRule(), Mirror: Copied, InKafka: ignored(),
+		Cleanup: noCleanup(), Internal: unrestricted(),
+		Depends: Dependencies{
+			check: noConflict, Rule: DeliveryRule, MainKey: topickey.DeliverTo, Feature: NoFeature,
+		},
+	}, {
+		key: key{name: topickey.DeliverHeaders, def: "false", hidden: true,
 			doc: "Whether a producer may set the time of a record with the header gregor-deliver-at or " +
 				"gregor-deliver-after. If not, records with these headers are rejected."},
-	}
+		field: field(func(t *Topic, v bool) { t.Delivery.Headers = v }),
+
+		OlderBrokers: ownRule(), Mirror: Copied, InKafka: ignored(),
+		Cleanup: noCleanup(), Internal: unrestricted(),
+		Depends: Dependencies{
+			check: noConflict, Rule: DeliveryRule, MainKey: topickey.DeliverTo, Feature: NoFeature,
+		},
+	}}
 }
 
 // Delivery says where and when a topic delivers its records.
@@ -31,15 +56,13 @@ type Delivery struct {
 
 // DeliveryOf returns what the keys of a topic say about delivery. Invalid values count as not set.
 func DeliveryOf(overrides map[string]string) Delivery {
-	return topicReader{overrides: overrides}.delivery() // no key takes its default from the broker
-}
-
-func (r topicReader) delivery() Delivery {
-	return Delivery{
-		To:      r.text(topickey.DeliverTo),
-		AfterMs: r.long(topickey.DeliverAfterMs),
-		Headers: r.boolean(topickey.DeliverHeaders),
+	var t Topic
+	for _, k := range topicKeys() {
+		if topickey.IsDelivery(k.name) {
+			k.field.set(&t, (*Server)(nil).topicValue(&k.key, overrides)) // none takes its default from the broker
+		}
 	}
+	return t.Delivery
 }
 
 // forcesAppendTime reports whether k is the timestamp type of a topic that delivers. A delay counts from the record's

@@ -4,8 +4,6 @@ import (
 	"maps"
 	"slices"
 	"strings"
-
-	"gregor/internal/config/setting"
 )
 
 // DescribeTopic returns the entries of a topic with the given keys of its own, sorted by name: those named, or all for nil names. Unknown names
@@ -21,7 +19,7 @@ func (s *Server) describeOwn(c catalog, source Source, overrides map[string]stri
 	for _, name := range selected(c, names) {
 		k := c.byName[name]
 		_, isOwn := overrides[name]
-		if k.hidden && !isOwn || names == nil && setting.IsMirrorHistory(name) {
+		if k.hidden && !isOwn || names == nil && IsMirrorHistory(name) {
 			continue
 		}
 		e := Entry{Name: name, Type: k.typ, Documentation: k.doc, Source: SourceDefault}

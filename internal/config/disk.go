@@ -3,8 +3,6 @@ package config
 import (
 	"strconv"
 	"time"
-
-	"gregor/internal/config/setting"
 )
 
 const (
@@ -20,19 +18,19 @@ const (
 
 func diskKeys() []key {
 	return []key{
-		{name: diskStopPercent, typ: Int, def: strconv.Itoa(defaultDiskStopPercent), rule: watermark{}, dynamic: true, access: setting.Unrelated(),
+		{name: diskStopPercent, typ: Int, def: strconv.Itoa(defaultDiskStopPercent), rule: watermark{}, dynamic: true, access: Unrelated(),
 			doc: "Produce requests are rejected while a disk is fuller than this and has less than " +
 				diskStopFreeBytes + " free. 0 lets them fill the disk."},
-		{name: diskStopFreeBytes, typ: Long, def: "1073741824", rule: atLeast(-1), dynamic: true, access: setting.Unrelated(),
+		{name: diskStopFreeBytes, typ: Long, def: "1073741824", rule: atLeast(-1), dynamic: true, access: Unrelated(),
 			doc: "A disk with this much free space is never stopped. -1 lets the percentage alone decide."},
-		{name: diskDeletePercent, typ: Int, def: "0", rule: watermark{}, dynamic: true, access: setting.Unrelated(),
+		{name: diskDeletePercent, typ: Int, def: "0", rule: watermark{}, dynamic: true, access: Unrelated(),
 			doc: "While a disk is fuller than this, its oldest segments are deleted early. 0 is off."},
-		{name: diskDeleteKeepMs, typ: Long, def: "3600000", rule: atLeast(0), dynamic: true, access: setting.Unrelated(),
+		{name: diskDeleteKeepMs, typ: Long, def: "3600000", rule: atLeast(0), dynamic: true, access: Unrelated(),
 			doc: "A segment with a record younger than this is not deleted because of " + diskDeletePercent + "."},
-		{name: diskStallTimeout, typ: Int, def: "3000", rule: stallTimeout{}, access: setting.Unrelated(),
+		{name: diskStallTimeout, typ: Int, def: "3000", rule: stallTimeout{}, access: Unrelated(),
 			doc: "Milliseconds for which a broker's writes may hang, fail or be stopped before it reports that it cannot " +
 				"store records, and gives up its partitions. 0 is off."},
-		{name: commitLogBytes, typ: Long, def: "536870912", rule: commitLogSize{}, access: setting.Unrelated(),
+		{name: commitLogBytes, typ: Long, def: "536870912", rule: commitLogSize{}, access: Unrelated(),
 			doc: "Largest size of the commit log in each log directory, with which appends to many partitions " +
 				"share one synced write. 0 is off: every partition then syncs its own segment."},
 	}

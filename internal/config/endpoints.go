@@ -6,8 +6,6 @@ import (
 	"os"
 	"slices"
 	"strings"
-
-	"gregor/internal/config/setting"
 )
 
 func (b *builder) listeners() {
@@ -56,14 +54,14 @@ func (b *builder) distinctAddresses() {
 func legacyAddressKeys() []key {
 	return []key{
 		{name: "host.name", typ: String, hidden: true,
-			access: setting.By(setting.Contributes),
+			access: By(Contributes),
 			doc:    "Host to listen on when listeners is not set. Empty is this machine only."},
 		{name: "port", typ: Int, def: "9092", rule: between{0, 65535}, hidden: true,
-			access: setting.By(setting.Contributes),
+			access: By(Contributes),
 			doc:    "Port to listen on when listeners is not set."},
-		{name: "advertised.host.name", typ: String, null: true, hidden: true, access: setting.Unrelated(),
+		{name: "advertised.host.name", typ: String, null: true, hidden: true, access: Unrelated(),
 			doc: "Host that is advertised for the PLAINTEXT listener when advertised.listeners is not set."},
-		{name: "advertised.port", typ: Int, null: true, rule: between{0, 65535}, hidden: true, access: setting.Unrelated(),
+		{name: "advertised.port", typ: Int, null: true, rule: between{0, 65535}, hidden: true, access: Unrelated(),
 			doc: "Port that is advertised for the PLAINTEXT listener when advertised.listeners is not set."},
 	}
 }

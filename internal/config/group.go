@@ -5,8 +5,6 @@ import (
 	"strconv"
 	"strings"
 	"time"
-
-	"gregor/internal/config/setting"
 )
 
 // Membership holds the timing of a consumer group or a share group.
@@ -70,7 +68,7 @@ func (s *Server) ShareGroup(own map[string]string) ShareGroup {
 	return ShareGroup{
 		Membership:      r.membership("share"),
 		ShareGroups:     s.ShareGroups,
-		LockDuration:    setting.Milliseconds(r.limited("share.record.lock.duration.ms")),
+		LockDuration:    Milliseconds(r.limited("share.record.lock.duration.ms")),
 		DeliveryLimit:   int16(r.limited("share.delivery.count.limit")),
 		MaxRecordLocks:  int32(r.limited("share.partition.max.record.locks")),
 		ReadCommitted:   r.value("share.isolation.level") == "read_committed",
@@ -127,9 +125,9 @@ func (r groupReader) membership(kind string) Membership {
 		heartbeat = session / 3 // members would be removed between their heartbeats
 	}
 	return Membership{
-		SessionTimeout:     setting.Milliseconds(session),
-		HeartbeatInterval:  setting.Milliseconds(heartbeat),
-		AssignmentInterval: setting.Milliseconds(r.limited(kind + ".assignment.interval.ms")),
+		SessionTimeout:     Milliseconds(session),
+		HeartbeatInterval:  Milliseconds(heartbeat),
+		AssignmentInterval: Milliseconds(r.limited(kind + ".assignment.interval.ms")),
 	}
 }
 
@@ -147,5 +145,5 @@ func parseOffsetReset(text string) OffsetReset {
 		n, _ := strconv.ParseFloat(strings.ReplaceAll(parts[i+1], ",", "."), 64) // 0 for a missing part
 		total += n * float64(unit/time.Millisecond)
 	}
-	return OffsetReset{Strategy: ResetByDuration, Duration: setting.Milliseconds(int64(min(math.Round(total), 1<<62)))}
+	return OffsetReset{Strategy: ResetByDuration, Duration: Milliseconds(int64(min(math.Round(total), 1<<62)))}
 }

@@ -7,8 +7,6 @@ import (
 	"regexp"
 	"slices"
 	"strings"
-
-	"gregor/internal/config/setting"
 )
 
 // groupOwnKeys are those of one group. The classic protocol has none.
@@ -133,7 +131,7 @@ func (s *Server) ValidateGroup(own map[string]string) error {
 // groupNames checks the keys that name things.
 func (s *Server) groupNames(own map[string]string) error {
 	const assignor, letters = "streams.assignor.name", "errors.deadletterqueue.topic.name"
-	tags := setting.StreamsRackAwareTags.Name
+	tags := rackAwareTagsKey
 	known := s.list("group.streams.assignors")
 	if name, ok := own[assignor]; ok && !slices.Contains(known, strings.TrimSpace(name)) {
 		return &ResourceError{Key: assignor, text: fmt.Sprintf("%s '%s' is not a registered task assignor. Registered assignors are: [%s].",
@@ -157,7 +155,7 @@ func groupLimited() []string {
 		"share.session.timeout.ms", "share.heartbeat.interval.ms", "share.assignment.interval.ms", "share.record.lock.duration.ms",
 		"share.delivery.count.limit", "share.partition.max.record.locks",
 		"streams.session.timeout.ms", "streams.heartbeat.interval.ms", "streams.assignment.interval.ms",
-		setting.StreamsStandbyReplicas.Name, setting.StreamsWarmupReplicas.Name, setting.StreamsTaskOffsetInterval.Name,
+		standbyReplicasKey, warmupReplicasKey, taskOffsetIntervalKey,
 	}
 }
 

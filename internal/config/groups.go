@@ -49,7 +49,7 @@ type ShareCoordinator struct {
 
 func (s *Server) fillGroups() {
 	policy := strings.ToLower(s.text(migrationPolicy))
-	s.fillStreams()
+	s.StreamsEnabled = s.hasProtocol("streams")
 	s.ConsumerGroups = ConsumerGroups{
 		Enabled:      s.hasProtocol("consumer"),
 		MaxSize:      int32(s.integer("group.consumer.max.size")),

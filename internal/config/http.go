@@ -8,8 +8,6 @@ import (
 	"slices"
 	"strconv"
 	"strings"
-
-	"gregor/internal/config/setting"
 )
 
 const (
@@ -24,22 +22,22 @@ const (
 func httpKeys() []key {
 	return []key{
 		{name: httpListener, typ: String, null: true, rule: httpAddress{},
-			access: setting.By(setting.Address),
+			access: By(Address),
 			doc: "Address of the web console and the HTTP API. Off unless set. A bare port is on 127.0.0.1. " +
 				"With https:// it uses the ssl.* keys, which the prefix listener.name.http. overrides."},
 		{name: "gregor.http.read.only", typ: Boolean, def: "false",
-			access: setting.TrueProtects().On(setting.WithConsole),
+			access: TrueProtects().On(WithConsole),
 			doc:    "Refuse every change through the web console and the HTTP API, including produced records."},
 		{name: httpHosts, typ: List,
-			access: setting.By(setting.MoreItems).On(setting.WithConsole),
+			access: By(MoreItems).On(WithConsole),
 			doc: "Further host names under which the web console is reached, such as that of a proxy. IP addresses, " +
 				"localhost, the advertised names and those in its certificate are always allowed."},
 		{name: httpAnonymous, typ: Boolean, def: "false",
-			access: setting.TrueOpens().On(setting.WithConsole),
+			access: TrueOpens().On(WithConsole),
 			doc: "Let everyone who can reach the web console use it without a login, as User:ANONYMOUS. Has an effect " +
 				"only while no listener authenticates, and a Kafka listener is open to the same machines."},
 		{name: httpProxy, typ: Boolean, def: "false",
-			access: setting.TrueProtects().On(setting.WithConsole),
+			access: TrueProtects().On(WithConsole),
 			doc: "Browsers reach the web console through a proxy that ends TLS. Users must log in, and the console " +
 				"takes their passwords from the proxy without TLS."},
 	}
@@ -114,7 +112,7 @@ func (b *builder) http() {
 
 // consoleBasePath allows only what needs no escaping in a URL, in HTML and in the name of a cookie.
 func (b *builder) consoleBasePath() {
-	name := setting.ConsoleBasePath.Name
+	name := ConsoleBasePath.Name()
 	if path := b.server.text(name); path != "" && !regexp.MustCompile(`^(/[\w-][\w.-]*)*/?$`).MatchString(path) {
 		b.fail(name, "is not a path such as /kafka; begin with a slash, and use only letters, digits, '.', '-' and '_'")
 	}
@@ -200,3 +198,9 @@ func (s *Server) checkHTTP(key string, h HTTP) error {
 		"set %s=https://%s with a key store in ssl.keystore.location (gregor security init makes one)%s",
 		h.LoginReason, key, h.Address, alternative)
 }
+
+// ConsoleBasePath is a setting and not X-Forwarded-Prefix, so that no request can choose where a page's links lead.
+var ConsoleBasePath = BrokerKey[string]{
+	name: "gregor.http.base.path", null: true,
+	access: Unrelated(),
+	doc:    "Path under which a proxy serves the web console and the HTTP API, such as /kafka."}

@@ -3,8 +3,6 @@ package config
 import (
 	"sort"
 	"sync"
-
-	"gregor/internal/config/setting"
 )
 
 // key is the definition of one configuration key.
@@ -27,7 +25,7 @@ type key struct {
 	// hidden keys are shown only when the topic has them, or when they were given for the broker or are asked for by name.
 	hidden bool
 	// access says how a broker key bears on who gets in.
-	access setting.Access
+	access Access
 }
 
 // link is a broker key that gives a default, in units of the given number of the topic key's.
@@ -35,6 +33,8 @@ type link struct {
 	name string
 	unit int64
 }
+
+func same(name string) []link { return []link{{name, 1}} }
 
 // catalog is a table of keys.
 type catalog struct {
@@ -59,22 +59,20 @@ func newCatalog(lists ...[]key) catalog {
 
 // The tables are made once and never changed.
 var (
-	topicCatalog = sync.OnceValue(func() catalog {
-		return newCatalog(topicLogKeys(), topicCleanKeys(), topicMessageKeys(), topicReplicaKeys(), topicLegacyKeys(), topicOwnKeys(),
-			topicArchiveKeys(), topicScheduleKeys(), topicKeyIndexKeys(), topicDeliveryKeys(), topicMirrorKeys(), topicRegistryKeys(),
-			topicRetentionGroupKeys(), declaredKeys(setting.TopicKeys[:]))
-	})
+	topicKeys     = sync.OnceValue(declareTopicKeys)
+	topicCatalog  = sync.OnceValue(func() catalog { return newCatalog(topicRows()) })
 	brokerCatalog = sync.OnceValue(func() catalog {
-		return newCatalog(serverKeys(), topicDefaultKeys(), saslKeys(), oauthKeys(), tokenKeys(), passwordEncoderKeys(),
-			socketKeys(), logKeys(), rollKeys(), cleanerKeys(), cleanerWorkKeys(), messageKeys(), internalTopicKeys(), groupKeys(), transactionKeys(), idleKeys(), zookeeperKeys(), tlsKeys(),
-			tlsHandshakeKeys(), authorizationKeys(), loginKeys(), consumerGroupKeys(), shareGroupKeys(), shareCoordinatorKeys(),
-			membershipKeys("streams"), declaredKeys(setting.BrokerKeys[:]), declaredGroupDefaults(),
-			followerKeys(), throttleKeys(), leadershipKeys(), legacyAddressKeys(), httpKeys(), memoryKeys(), diskKeys(), archiveKeys(),
-			scrubKeys(), clusterKeys(), automaticMoveKeys(), registryKeys(), acceptedKeys())
+		return newCatalog(serverKeys(), topicDefaultKeys(), brokerDefaultRows(), brokerKeyRows(),
+			saslKeys(), oauthKeys(), tokenKeys(), passwordEncoderKeys(), socketKeys(), logKeys(), rollKeys(),
+			cleanerWorkKeys(), internalTopicKeys(), groupKeys(), transactionKeys(), idleKeys(), zookeeperKeys(),
+			tlsKeys(), tlsHandshakeKeys(), authorizationKeys(), loginKeys(),
+			consumerGroupKeys(), shareGroupKeys(), shareCoordinatorKeys(), streamsGroupKeys(),
+			followerKeys(), throttleKeys(), leadershipKeys(), legacyAddressKeys(), httpKeys(), memoryKeys(), diskKeys(),
+			archiveKeys(), scrubKeys(), clusterKeys(), automaticMoveKeys(), registryKeys(), acceptedKeys())
 	})
 	accessKeys           = sync.OnceValue(declaredAccess)
 	clientMetricsCatalog = sync.OnceValue(func() catalog { return newCatalog(clientMetricsKeys()) })
-	groupCatalog         = sync.OnceValue(func() catalog { return newCatalog(groupOwnKeys(), declaredGroupKeys()) })
+	groupCatalog         = sync.OnceValue(func() catalog { return newCatalog(groupOwnKeys()) })
 )
 
 // fallbacks returns the broker keys that stand in for each other, in the order in which DescribeConfigs lists them.

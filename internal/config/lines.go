@@ -4,8 +4,6 @@ import (
 	"maps"
 	"slices"
 	"strings"
-
-	"gregor/internal/config/setting"
 )
 
 // This file tells package protection where each setting came from, and what its key declares about access.
@@ -107,14 +105,15 @@ func (b *builder) recordLines(layers []Layer) {
 	}
 	b.server.static.Merged = static
 	b.server.Lines = append(dynamic, static...)
-	setting.AccessKeys.Set(b.server.values, accessKeys())
 }
 
-// declaredAccess returns the broker keys that have a bearing on access.
-func declaredAccess() (keys []setting.AccessKey) {
+// AccessKeys returns the broker keys that have a bearing on access. They must not be modified.
+func AccessKeys() []AccessKey { return accessKeys() }
+
+func declaredAccess() (keys []AccessKey) {
 	for _, name := range brokerCatalog().names {
-		if k := brokerCatalog().byName[name]; k.access.Order != setting.NoBearing {
-			keys = append(keys, setting.AccessKey{Name: name, Default: k.def, Access: k.access})
+		if k := brokerCatalog().byName[name]; k.access.Order != NoBearing {
+			keys = append(keys, AccessKey{Name: name, Default: k.def, Access: k.access})
 		}
 	}
 	return keys

@@ -4,27 +4,25 @@ import (
 	"slices"
 	"strings"
 	"testing"
-
-	"gregor/internal/config/setting"
 )
 
 func TestEveryBrokerKeyDeclaresItsAccess(t *testing.T) {
 	for name, k := range brokerCatalog().byName {
 		a := k.access
 		if a.Order == 0 {
-			t.Errorf("%s does not say whether it bears on who gets in; give its declaration a setting.Access", name)
+			t.Errorf("%s does not say whether it bears on who gets in; give its declaration a Access", name)
 		}
 		ofSecurity := func(word string) bool { return strings.Contains(name, word) }
 		words := []string{"ssl.", "acl", "authorizer", "listener", "allow", "password", "secret", "sasl.enabled"}
-		if a.Order == setting.NoBearing && k.idle == "" && slices.ContainsFunc(words, ofSecurity) {
+		if a.Order == NoBearing && k.idle == "" && slices.ContainsFunc(words, ofSecurity) {
 			t.Errorf("%s looks like a key of security, but declares no bearing on access", name)
 		}
 		// The remembered state has the text of values with an order.
-		if k.typ == Password && a.Order >= setting.Ranked && a.Order != setting.Restricts && a.Order != setting.Chooses {
+		if k.typ == Password && a.Order >= Ranked && a.Order != Restricts && a.Order != Chooses {
 			t.Errorf("%s is a secret, so its values cannot have an order", name)
 		}
 		for _, other := range append([]string{a.Waiver}, a.Fallbacks...) {
-			if k := brokerCatalog().byName[other]; other != "" && (k == nil || k.access.Order < setting.Contributes) {
+			if k := brokerCatalog().byName[other]; other != "" && (k == nil || k.access.Order < Contributes) {
 				t.Errorf("%s names %s, whose lines are not remembered", name, other)
 			}
 		}

@@ -1,18 +1,16 @@
 package config
 
-import "gregor/internal/config/setting"
-
 const memoryLimit = "gregor.memory.limit.bytes"
 
 func memoryKeys() []key {
 	return []key{
-		{name: memoryLimit, typ: Long, def: "-1", rule: memorySize{}, access: setting.Unrelated(),
+		{name: memoryLimit, typ: Long, def: "-1", rule: memorySize{}, access: Unrelated(),
 			doc: "Memory that the broker must fit into. It lowers the defaults of the large buffers. " +
 				"gregor serve takes it from the cgroup or GOMEMLIMIT unless it is set; -1 is no limit."},
-		{name: "gregor.http.memory.bytes", typ: Long, def: "134217728", rule: atLeast(1 << 20), access: setting.Unrelated(),
+		{name: "gregor.http.memory.bytes", typ: Long, def: "134217728", rule: atLeast(1 << 20), access: Unrelated(),
 			doc: "Memory for the bodies, decoded records and pages of records of all HTTP requests together. " +
 				"It also limits the size of one body."},
-		{name: "gregor.registry.memory.bytes", typ: Long, def: "268435456", rule: atLeast(1 << 20), access: setting.Unrelated(),
+		{name: "gregor.registry.memory.bytes", typ: Long, def: "268435456", rule: atLeast(1 << 20), access: Unrelated(),
 			doc: "Memory for the schemas in the registry. When it is used up, new schemas are refused. " +
 				"Caches take up to a quarter as much again."},
 	}

@@ -5,8 +5,6 @@ import (
 	"net/netip"
 	"slices"
 	"strings"
-
-	"gregor/internal/config/setting"
 )
 
 const (
@@ -17,14 +15,14 @@ const (
 func loginKeys() []key {
 	return []key{
 		{name: requireAuthentication, typ: Boolean, def: "false",
-			access: setting.Harmless(),
+			access: Harmless(),
 			doc:    "Refuse listeners beyond loopback that have neither SASL nor ssl.client.auth=required, at the start and at run time."},
-		{name: "sasl.server.max.receive.size", typ: Int, def: "524288", rule: atLeast(1), access: setting.Unrelated(),
+		{name: "sasl.server.max.receive.size", typ: Int, def: "524288", rule: atLeast(1), access: Unrelated(),
 			doc: "Largest request in bytes before a client has logged in with SASL."},
 		{name: "connections.max.reauth.ms", typ: Long, def: "0",
-			access: setting.By(setting.LargerOrZero).On(setting.SASLMechanisms),
+			access: By(LargerOrZero).On(SASLMechanisms),
 			doc:    "Milliseconds after which a client must log in again on the same connection (KIP-368). With 0, a session ends only with its token."},
-		{name: "connection.failed.authentication.delay.ms", typ: Int, def: "100", rule: atLeast(0), access: setting.Unrelated(),
+		{name: "connection.failed.authentication.delay.ms", typ: Int, def: "100", rule: atLeast(0), access: Unrelated(),
 			doc: "Milliseconds before a failed SASL login is answered."},
 	}
 }
@@ -115,3 +113,18 @@ func isLoopback(host string) bool {
 
 // IsLoopback reports whether only this machine can connect to the listener.
 func (l Listener) IsLoopback() bool { return isLoopback(l.Host) }
+
+// GiveUp is the decision for a protection that no value of its own key can give up: one that only an empty or a missing
+// line goes without, or whose weaker line was already there.
+var GiveUp = BrokerKey[[]string]{
+	name: "gregor.security.give.up", hidden: true, access: By(Contributes),
+	doc: "Keys whose protection secured data may lose at the next start. The refusal of a start prints this line if it " +
+		"is needed. It counts once, so remove it when all nodes have started with it."}
+
+// ResetPassword is the way back into a cluster whose nodes' password is lost. It cannot let a stranger in, because a
+// node reaches the quorum only if a majority has started with the same password.
+var ResetPassword = BrokerKey[bool]{
+	name: "gregor.cluster.reset.password", def: "false",
+	access: TrueOpens(),
+	doc: "If the nodes' SCRAM password is lost: give all nodes a new one and this key, and restart them together. " +
+		"The cluster then stores that password. Remove the key afterwards."}

@@ -5,8 +5,6 @@ import (
 	"math"
 	"slices"
 	"strings"
-
-	"gregor/internal/config/setting"
 )
 
 // This file has the broker keys of consumer groups (KIP-848) and share groups (KIP-932), and their checks.
@@ -20,7 +18,7 @@ const (
 // groupDefault completes k as group.NAME, the default of a group's key.
 func groupDefault(name string, typ Type, k key) key {
 	k.name, k.typ, k.doc = "group."+name, typ, "Default of the group key "+name+"."
-	k.access = setting.Unrelated()
+	k.access = Unrelated()
 	return k
 }
 
@@ -28,7 +26,7 @@ func groupDefault(name string, typ Type, k key) key {
 // the zero key, for none.
 func limitedKey(name string, def, least, most key) []key {
 	least.name, most.name = limitKeys(name)
-	least.access, most.access = setting.Unrelated(), setting.Unrelated()
+	least.access, most.access = Unrelated(), Unrelated()
 	least.doc, most.doc = "Smallest "+name+" that a group may set.", "Largest "+name+" that a group may set."
 	least.typ, most.typ = Int, Int
 	return slices.DeleteFunc([]key{groupDefault(name, Int, def), least, most}, func(k key) bool { return k.def == "" })
@@ -46,18 +44,18 @@ func membershipKeys(kind string) []key {
 
 func consumerGroupKeys() []key {
 	return append(membershipKeys("consumer"), []key{
-		{name: rebalanceProtocols, typ: List, def: "classic,consumer,streams", access: setting.Unrelated(),
+		{name: rebalanceProtocols, typ: List, def: "classic,consumer,streams", access: Unrelated(),
 			doc: "Without consumer or streams, this broker refuses that protocol; the features group.version and " +
 				"streams.version do that for a whole cluster. Other entries have no effect: classic is always on."},
-		{name: "group.consumer.max.size", typ: Int, def: maxInt, rule: atLeast(1), access: setting.Unrelated(),
+		{name: "group.consumer.max.size", typ: Int, def: maxInt, rule: atLeast(1), access: Unrelated(),
 			doc: "Maximum number of members in a group of the consumer protocol."},
-		{name: "group.consumer.assignors", typ: List, def: "uniform,range", access: setting.Unrelated(),
+		{name: "group.consumer.assignors", typ: List, def: "uniform,range", access: Unrelated(),
 			doc: "Assignors that members may choose with group.remote.assignor: uniform, range or both. " +
 				"The first is the default. Custom classes are ignored with a warning."},
-		{name: migrationPolicy, typ: String, def: "bidirectional", access: setting.Unrelated(),
+		{name: migrationPolicy, typ: String, def: "bidirectional", access: Unrelated(),
 			doc: "How a group with members may change its protocol: upgrade (from classic to consumer), downgrade, " +
 				"bidirectional or disabled."},
-		{name: "group.consumer.regex.refresh.interval.ms", typ: Int, def: "600000", rule: atLeast(10000), hidden: true, access: setting.Unrelated(),
+		{name: "group.consumer.regex.refresh.interval.ms", typ: Int, def: "600000", rule: atLeast(10000), hidden: true, access: Unrelated(),
 			doc: "Milliseconds after which a subscribed regular expression is matched again, even if no topic has changed."},
 	}...)
 }
@@ -72,16 +70,16 @@ func shareGroupKeys() []key {
 		limitedKey("share.partition.max.record.locks",
 			ranged("2000", 100, 10000), ranged("100", 100, 2000), ranged("4000", 2000, 10000)),
 		[]key{
-			{name: "group.share.max.size", typ: Int, def: "200", rule: between{1, 1000}, access: setting.Unrelated(),
+			{name: "group.share.max.size", typ: Int, def: "200", rule: between{1, 1000}, access: Unrelated(),
 				doc: "Maximum number of members in a share group."},
-			{name: "group.share.max.share.sessions", typ: Int, def: "2000", rule: atLeast(1), access: setting.Unrelated(),
+			{name: "group.share.max.share.sessions", typ: Int, def: "2000", rule: atLeast(1), access: Unrelated(),
 				doc: "Maximum number of share sessions on this broker. A member has one on each broker that it reads from."},
-			{name: "group.share.initialize.retry.interval.ms", typ: Int, def: "30000", rule: atLeast(1), hidden: true, access: setting.Unrelated(),
+			{name: "group.share.initialize.retry.interval.ms", typ: Int, def: "30000", rule: atLeast(1), hidden: true, access: Unrelated(),
 				doc: "Longest wait in milliseconds between a share group's attempts to initialize the state of a partition."},
 			{name: "errors.deadletterqueue.topic.name.prefix", typ: String, def: "dlq.", dynamic: true,
-				access: setting.By(setting.Restricts),
+				access: By(Restricts),
 				doc:    "How the name of a dead-letter topic must begin. Empty allows any name."},
-			{name: "errors.deadletterqueue.auto.create.topics.enable", typ: Boolean, def: "false", dynamic: true, access: setting.Unrelated(),
+			{name: "errors.deadletterqueue.auto.create.topics.enable", typ: Boolean, def: "false", dynamic: true, access: Unrelated(),
 				doc: "Whether a missing dead-letter topic is created."},
 		},
 	)
@@ -89,19 +87,19 @@ func shareGroupKeys() []key {
 
 func shareCoordinatorKeys() []key {
 	return []key{
-		{name: "share.coordinator.state.topic.num.partitions", typ: Int, def: "50", rule: atLeast(1), access: setting.Unrelated(),
+		{name: "share.coordinator.state.topic.num.partitions", typ: Int, def: "50", rule: atLeast(1), access: Unrelated(),
 			doc: "Partitions of __share_group_state."},
-		{name: "share.coordinator.state.topic.replication.factor", typ: Short, def: "3", rule: atLeast(1), access: setting.Unrelated(),
+		{name: "share.coordinator.state.topic.replication.factor", typ: Short, def: "3", rule: atLeast(1), access: Unrelated(),
 			doc: "Replicas of __share_group_state when it is created." + internalFactor},
-		{name: "share.coordinator.state.topic.min.isr", typ: Short, def: "2", rule: atLeast(1), access: setting.Unrelated(),
+		{name: "share.coordinator.state.topic.min.isr", typ: Short, def: "2", rule: atLeast(1), access: Unrelated(),
 			doc: "min.insync.replicas of __share_group_state when it is created, at most its number of replicas."},
-		{name: "share.coordinator.state.topic.segment.bytes", typ: Int, def: "104857600", rule: atLeast(1), access: setting.Unrelated(),
+		{name: "share.coordinator.state.topic.segment.bytes", typ: Int, def: "104857600", rule: atLeast(1), access: Unrelated(),
 			doc: "segment.bytes of __share_group_state."},
-		{name: shareStateCodec, typ: Int, def: "0", access: setting.Unrelated(),
+		{name: shareStateCodec, typ: Int, def: "0", access: Unrelated(),
 			doc: "How batches of __share_group_state are compressed: 0 not at all, 1 gzip, 2 snappy, 3 lz4, 4 zstd."},
-		{name: "share.coordinator.snapshot.update.records.per.snapshot", typ: Int, def: "500", rule: between{0, 500}, access: setting.Unrelated(),
+		{name: "share.coordinator.snapshot.update.records.per.snapshot", typ: Int, def: "500", rule: between{0, 500}, access: Unrelated(),
 			doc: "Updates of a share partition's state that are written between two snapshots of it."},
-		{name: "share.coordinator.write.timeout.ms", typ: Int, def: "5000", rule: atLeast(1), access: setting.Unrelated(),
+		{name: "share.coordinator.write.timeout.ms", typ: Int, def: "5000", rule: atLeast(1), access: Unrelated(),
 			doc: "Milliseconds that a write to __share_group_state may take to become durable on all in-sync replicas."},
 	}
 }

@@ -8,8 +8,6 @@ import (
 	"path/filepath"
 	"slices"
 	"strings"
-
-	"gregor/internal/config/setting"
 )
 
 // pluginPrefix starts the keys of Aiven's tiered storage plugin. They are not in the catalog, so that DescribeConfigs
@@ -21,7 +19,7 @@ type pluginSettings map[string]string
 
 func pluginSettingsOf(s *Server) pluginSettings {
 	p := pluginSettings{}
-	for _, prefix := range []string{pluginPrefix, cmp.Or(setting.RemotePluginPrefix.Of(s), pluginPrefix)} {
+	for _, prefix := range []string{pluginPrefix, cmp.Or(RemotePluginPrefix.Of(s), pluginPrefix)} {
 		for name, value := range s.static.Values {
 			if rest, ok := strings.CutPrefix(name, prefix); ok && strings.TrimSpace(value) != "" {
 				p[rest] = strings.TrimSpace(value)
@@ -31,7 +29,7 @@ func pluginSettingsOf(s *Server) pluginSettings {
 	return p
 }
 
-func pluginFields(r *setting.Store) map[string]*string {
+func pluginFields(r *Store) map[string]*string {
 	return map[string]*string{
 		"storage.root":                         &r.Dir,
 		"key.prefix":                           &r.Prefix,
@@ -50,7 +48,7 @@ func pluginFields(r *setting.Store) map[string]*string {
 // isPluginKey reports whether name is one of the plugin's keys that gregor follows.
 func isPluginKey(name string) bool {
 	rest, ok := strings.CutPrefix(name, pluginPrefix)
-	return ok && (pluginFields(new(setting.Store))[rest] != nil || rest == "storage.backend.class" ||
+	return ok && (pluginFields(new(Store))[rest] != nil || rest == "storage.backend.class" ||
 		rest == "storage.aws.credentials.provider.class")
 }
 
@@ -61,8 +59,8 @@ func isPluginSecret(name string) bool {
 }
 
 // complete adds the plugin's settings to those of gregor.remote.url, if any.
-func (p pluginSettings) complete(r *setting.Store) error {
-	r.FromPlugin = *r == setting.Store{}
+func (p pluginSettings) complete(r *Store) error {
+	r.FromPlugin = *r == Store{}
 	fields := pluginFields(r)
 	for _, name := range slices.Sorted(maps.Keys(p)) {
 		value, field := p[name], fields[name]
@@ -71,12 +69,12 @@ func (p pluginSettings) complete(r *setting.Store) error {
 		case asksForProtection(name, value):
 			return fmt.Errorf("%s%s asks for protection that gregor does not provide; remove the key "+
 				"(for encryption by the bucket, add sse=AES256 or sse=aws:kms to %s)",
-				pluginPrefix, name, setting.RemoteURL.Name)
+				pluginPrefix, name, RemoteURL.Name())
 		case field == nil || *field == value:
 		case reference().MatchString(value):
 			return fmt.Errorf("%s%s refers to a config provider that has no value for it", pluginPrefix, name)
 		case !r.FromPlugin && (isLocation || *field != ""):
-			return fmt.Errorf("%s%s disagrees with %s; remove one of them", pluginPrefix, name, setting.RemoteURL.Name)
+			return fmt.Errorf("%s%s disagrees with %s; remove one of them", pluginPrefix, name, RemoteURL.Name())
 		default:
 			*field = value
 		}
@@ -95,7 +93,7 @@ func asksForProtection(name, value string) bool {
 		strings.HasPrefix(name, "storage.") && (strings.Contains(name, ".sse") || strings.Contains(name, "encrypt")))
 }
 
-func (p pluginSettings) backend(r *setting.Store) error {
+func (p pluginSettings) backend(r *Store) error {
 	class := simpleClassName(p["storage.backend.class"])
 	switch {
 	case !strings.EqualFold(cmp.Or(p["segment.format"], "kafka"), "kafka"):
@@ -106,14 +104,14 @@ func (p pluginSettings) backend(r *setting.Store) error {
 		if r.Prefix != "" && !strings.HasSuffix(r.Prefix, "/") {
 			return errors.New(pluginPrefix + "key.prefix must end with a slash for a folder")
 		}
-		*r = setting.Store{Dir: absolute(filepath.Join(r.Dir, r.Prefix)), FromPlugin: true}
+		*r = Store{Dir: absolute(filepath.Join(r.Dir, r.Prefix)), FromPlugin: true}
 	default:
-		return errors.New("no folder or S3 bucket is configured; set " + setting.RemoteURL.Name)
+		return errors.New("no folder or S3 bucket is configured; set " + RemoteURL.Name())
 	}
 	return nil
 }
 
-func (p pluginSettings) credentials(r *setting.Store) error {
+func (p pluginSettings) credentials(r *Store) error {
 	if (r.AccessKeyID == "") != (r.SecretAccessKey == "") {
 		return errors.New(pluginPrefix + "storage.aws.access.key.id and .secret.access.key must be set together")
 	}

@@ -9,8 +9,6 @@ import (
 	"path/filepath"
 	"slices"
 	"strings"
-
-	"gregor/internal/config/setting"
 )
 
 // folderOf returns the path in a file URL. On Windows, a slash precedes the drive: file:///C:/tier.
@@ -21,7 +19,7 @@ func folderOf(u *url.URL) string {
 	return filepath.Clean(u.Path)
 }
 
-func parseRemoteURL(text string) (r setting.Store, err error) {
+func parseRemoteURL(text string) (r Store, err error) {
 	u, err := url.Parse(text)
 	switch {
 	case err == nil && u.User != nil:
@@ -32,7 +30,7 @@ func parseRemoteURL(text string) (r setting.Store, err error) {
 	case u.Scheme == "file" && (u.Host != "" || !filepath.IsAbs(folderOf(u)) || u.RawQuery != ""):
 		return r, errors.New("needs three slashes, an absolute path and no options, as in file:///mnt/tier")
 	case u.Scheme == "file":
-		return setting.Store{Dir: folderOf(u)}, nil
+		return Store{Dir: folderOf(u)}, nil
 	}
 	r.Bucket = u.Host
 	if prefix := strings.Trim(u.Path, "/"); prefix != "" {
@@ -60,7 +58,7 @@ func parseRemoteURL(text string) (r setting.Store, err error) {
 	return r, nil
 }
 
-func checkStore(r setting.Store, s *Server) error {
+func checkStore(r Store, s *Server) error {
 	if r.Dir != "" {
 		for _, other := range append([]string{s.Archive.Dir, s.MetadataLogDir}, s.LogDirs...) {
 			if other != "" && (isWithin(r.Dir, other) || isWithin(other, r.Dir)) {

@@ -4,8 +4,6 @@ import (
 	"fmt"
 	"strings"
 	"testing"
-
-	"gregor/internal/config/setting"
 )
 
 const pluginFile = "remote.log.storage.system.enable=true rsm.config.chunk.size=4194304 rsm.config.key.prefix=eu- " +
@@ -16,7 +14,7 @@ func remoteOf(t *testing.T, settings string) (*Server, Report, error) {
 	t.Helper()
 	layer, _ := Settings("test", strings.Fields("log.dirs=/data "+settings))
 	s, report, err := NewServer(layer)
-	shown := fmt.Sprintf("%v %v %+v", report, err, setting.RemoteStore.Of(s))
+	shown := fmt.Sprintf("%v %v %+v", report, err, s.RemoteStore)
 	for _, e := range s.DescribeBroker(nil) {
 		if err == nil && e.Value != nil {
 			shown += *e.Value
@@ -29,7 +27,7 @@ func remoteOf(t *testing.T, settings string) (*Server, Report, error) {
 }
 
 func TestRemoteStores(t *testing.T) {
-	for settings, want := range map[string]setting.Store{
+	for settings, want := range map[string]Store{
 		"gregor.remote.url=file:///mnt/my%20tier/":                             {Dir: "/mnt/my tier"},
 		"gregor.remote.url=file:///mnt remote.log.storage.system.enable=false": {},
 		"gregor.remote.url=s3://tier/a/b?endpoint=https://s3.test:9000&sse=AES256": {
@@ -37,7 +35,7 @@ func TestRemoteStores(t *testing.T) {
 		pluginFile: {Bucket: "tier", Prefix: "eu-", Region: "r", AccessKeyID: "id", SecretAccessKey: "hush", FromPlugin: true},
 	} {
 		r, _, err := remoteOf(t, settings)
-		if got := setting.RemoteStore.Of(r); err != nil || got != want || setting.Tiering.Of(r) == (want == setting.Store{}) {
+		if got := r.RemoteStore; err != nil || got != want || r.Tiering == (want == Store{}) {
 			t.Errorf("%s: %#v, %v", settings, got, err)
 		}
 	}
@@ -75,8 +73,8 @@ func TestPluginFilesKeepStarting(t *testing.T) {
 		pluginFile + "rsm.config.storage.aws.session.token=${vault:a:b}",
 	} {
 		r, report, err := remoteOf(t, settings)
-		if err != nil || setting.Tiering.Of(r) || !strings.Contains(fmt.Sprint(report.Warnings), "tiered topics are refused") {
-			t.Errorf("%s: enabled %v, %v, %v", settings, setting.Tiering.Of(r), report.Warnings, err)
+		if err != nil || r.Tiering || !strings.Contains(fmt.Sprint(report.Warnings), "tiered topics are refused") {
+			t.Errorf("%s: enabled %v, %v, %v", settings, r.Tiering, report.Warnings, err)
 		}
 	}
 }

@@ -5,8 +5,6 @@ import (
 	"strconv"
 	"strings"
 	"time"
-
-	"gregor/internal/config/setting"
 )
 
 // Replication is how a broker copies partitions, and how it moves leaders while it is the controller.
@@ -53,25 +51,25 @@ const (
 
 func followerKeys() []key {
 	return []key{
-		{name: "replica.lag.time.max.ms", typ: Long, def: "30000", rule: atLeast(1), access: setting.Unrelated(),
+		{name: "replica.lag.time.max.ms", typ: Long, def: "30000", rule: atLeast(1), access: Unrelated(),
 			doc: "Milliseconds that a follower may stay behind its leader before it is removed from the ISR."},
-		{name: "num.replica.fetchers", typ: Int, def: "1", rule: atLeast(1), dynamic: true, access: setting.Unrelated(),
+		{name: "num.replica.fetchers", typ: Int, def: "1", rule: atLeast(1), dynamic: true, access: Unrelated(),
 			doc: "Connections on which this broker fetches from each leader."},
-		{name: "replica.fetch.wait.max.ms", typ: Int, def: "500", access: setting.Unrelated(),
+		{name: "replica.fetch.wait.max.ms", typ: Int, def: "500", access: Unrelated(),
 			doc: "Milliseconds that a leader holds a follower's fetch while there is nothing new. " +
 				"Keep it below replica.lag.time.max.ms."},
-		{name: "replica.fetch.min.bytes", typ: Int, def: "1", access: setting.Unrelated(),
+		{name: "replica.fetch.min.bytes", typ: Int, def: "1", access: Unrelated(),
 			doc: "Bytes that a follower's fetch waits for. A larger value delays writes with acks=all, " +
 				"and limits each wait to a third of replica.lag.time.max.ms."},
-		{name: "replica.fetch.max.bytes", typ: Int, def: "1048576", rule: atLeast(0), access: setting.Unrelated(),
+		{name: "replica.fetch.max.bytes", typ: Int, def: "1048576", rule: atLeast(0), access: Unrelated(),
 			doc: "Bytes of one partition that a follower fetches at a time. A larger batch is still replicated."},
-		{name: "replica.fetch.response.max.bytes", typ: Int, def: "10485760", rule: atLeast(0), access: setting.Unrelated(),
+		{name: "replica.fetch.response.max.bytes", typ: Int, def: "10485760", rule: atLeast(0), access: Unrelated(),
 			doc: "Bytes of all partitions that a follower fetches at a time. A larger batch is still replicated."},
-		{name: "replica.fetch.backoff.ms", typ: Int, def: "1000", rule: atLeast(0), access: setting.Unrelated(),
+		{name: "replica.fetch.backoff.ms", typ: Int, def: "1000", rule: atLeast(0), access: Unrelated(),
 			doc: "Longest wait in milliseconds before a follower fetches again after an error."},
-		{name: "replica.socket.timeout.ms", typ: Int, def: "30000", access: setting.Unrelated(),
+		{name: "replica.socket.timeout.ms", typ: Int, def: "30000", access: Unrelated(),
 			doc: "Milliseconds that a follower waits for its leader's response before it reconnects."},
-		{name: replicaSelector, typ: String, null: true, access: setting.Unrelated(),
+		{name: replicaSelector, typ: String, null: true, access: Unrelated(),
 			doc: "Set to " + rackAwareSelector + " to let a consumer with client.rack read from an in-sync replica " +
 				"in its rack. With any other class, consumers read from the leader."},
 	}
@@ -80,35 +78,35 @@ func followerKeys() []key {
 func throttleKeys() []key {
 	return []key{
 		{name: "leader.replication.throttled.rate", typ: Long, null: true, rule: atLeast(0),
-			dynamic: true, hidden: true, access: setting.Unrelated(),
+			dynamic: true, hidden: true, access: Unrelated(),
 			doc: "Bytes per second that this broker sends for the replicas in leader.replication.throttled.replicas. " +
 				"Followers that are in sync are not slowed down."},
 		{name: "follower.replication.throttled.rate", typ: Long, null: true, rule: atLeast(0),
-			dynamic: true, hidden: true, access: setting.Unrelated(),
+			dynamic: true, hidden: true, access: Unrelated(),
 			doc: "Bytes per second that this broker fetches for the replicas in " +
 				"follower.replication.throttled.replicas. Replicas that are in sync are not slowed down."},
-		{name: "replication.quota.window.num", typ: Int, def: "11", rule: atLeast(1), access: setting.Unrelated(),
+		{name: "replication.quota.window.num", typ: Int, def: "11", rule: atLeast(1), access: Unrelated(),
 			doc: "Samples that throttled replication is measured over."},
-		{name: "replication.quota.window.size.seconds", typ: Int, def: "1", rule: atLeast(1), access: setting.Unrelated(),
+		{name: "replication.quota.window.size.seconds", typ: Int, def: "1", rule: atLeast(1), access: Unrelated(),
 			doc: "Length of one sample of throttled replication."},
 	}
 }
 
 func leadershipKeys() []key {
 	return []key{
-		{name: "auto.leader.rebalance.enable", typ: Boolean, def: "true", access: setting.Unrelated(),
+		{name: "auto.leader.rebalance.enable", typ: Boolean, def: "true", access: Unrelated(),
 			doc: "Whether the controller moves leadership back to the first replica of each partition."},
-		{name: "leader.imbalance.check.interval.seconds", typ: Long, def: "300", rule: atLeast(1), access: setting.Unrelated(),
+		{name: "leader.imbalance.check.interval.seconds", typ: Long, def: "300", rule: atLeast(1), access: Unrelated(),
 			doc: "Seconds between the checks of auto.leader.rebalance.enable."},
-		{name: "leader.imbalance.per.broker.percentage", typ: Int, def: "10", access: setting.Unrelated(),
+		{name: "leader.imbalance.per.broker.percentage", typ: Int, def: "10", access: Unrelated(),
 			doc: "Percentage of a broker's preferred partitions that others may lead before they are moved back."},
-		{name: "controlled.shutdown.enable", typ: Boolean, def: "true", access: setting.Unrelated(),
+		{name: "controlled.shutdown.enable", typ: Boolean, def: "true", access: Unrelated(),
 			doc: "Whether a broker has its partitions moved to other leaders before it stops."},
-		{name: "controlled.shutdown.max.retries", typ: Int, def: "3", access: setting.Unrelated(),
+		{name: "controlled.shutdown.max.retries", typ: Int, def: "3", access: Unrelated(),
 			doc: "Attempts at a controlled shutdown before the broker stops anyway."},
-		{name: "controlled.shutdown.retry.backoff.ms", typ: Long, def: "5000", access: setting.Unrelated(),
+		{name: "controlled.shutdown.retry.backoff.ms", typ: Long, def: "5000", access: Unrelated(),
 			doc: "Longest wait in milliseconds between two attempts at a controlled shutdown."},
-		{name: "gregor.broker.heartbeat.timeout.ms", typ: Int, def: "1000", rule: atLeast(0), access: setting.Unrelated(),
+		{name: "gregor.broker.heartbeat.timeout.ms", typ: Int, def: "1000", rule: atLeast(0), access: Unrelated(),
 			doc: "Milliseconds that another broker may be silent before it counts as failed. With 0, a failure is " +
 				"noticed only after zookeeper.session.timeout.ms or replica.lag.time.max.ms, as in Kafka."},
 	}
@@ -136,7 +134,7 @@ func (b *builder) replication() {
 		ImbalancePercentage:       int32(max(0, s.integer("leader.imbalance.per.broker.percentage"))),
 		ControlledShutdown:        s.boolean("controlled.shutdown.enable"),
 		ControlledShutdownRetries: int32(max(0, s.integer("controlled.shutdown.max.retries"))),
-		ControlledShutdownBackoff: setting.Milliseconds(max(0, s.integer("controlled.shutdown.retry.backoff.ms"))),
+		ControlledShutdownBackoff: Milliseconds(max(0, s.integer("controlled.shutdown.retry.backoff.ms"))),
 		RackAwareFetch:            s.text(replicaSelector) == rackAwareSelector,
 		HeartbeatTimeout:          s.duration("gregor.broker.heartbeat.timeout.ms"),
 	}

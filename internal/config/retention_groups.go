@@ -2,30 +2,30 @@ package config
 
 import (
 	"slices"
-	"strings"
 
 	"gregor/internal/protocol/topickey"
 )
 
-func topicRetentionGroupKeys() []key {
-	return []key{{name: topickey.RetentionGroups, typ: List, hidden: true,
-		doc: "Consumer groups and share groups that must finish a record before retention may delete it. " +
-			"A group without an offset keeps every record. The topic cannot be compacted."}}
+func topicRetentionGroupKeys() []TopicKey {
+	return []TopicKey{{
+		key: key{name: topickey.RetentionGroups, hidden: true,
+			doc: "Consumer groups and share groups that must finish a record before retention may delete it. A " +
+				"group without an offset keeps every record. The topic cannot be compacted."},
+		field: field(func(t *Topic, v []string) { t.RetentionGroups = sortedGroups(v) }),
+
+		OlderBrokers: OlderBrokers{Capability: RetentionGroupsCapability, Harm: "would delete unfinished records"},
+		Mirror:       AlwaysCopied, InKafka: ignoredAndDeletes("records that the groups have not finished"),
+		Internal: mustBe(""),
+		Cleanup:  Cleanup{Decides: Yes, UsesState: Yes, BlocksImport: No, Holds: Yes},
+		Depends: Dependencies{
+			check: checkRetentionGroups, Rule: NoRule, MainKey: NoMainKey, Feature: NoFeature,
+		},
+	}}
 }
 
-// RetentionGroups returns gregor.retention.groups, sorted: the groups that must finish a record before it may expire.
-func (t *Topic) RetentionGroups() []string {
-	if t.retentionGroups == "" {
-		return nil
-	}
-	return strings.Split(t.retentionGroups, ",")
-}
-
-// retentionGroupsOf returns the distinct groups that the keys of a topic name, sorted and joined by commas.
-func retentionGroupsOf(overrides map[string]string) string {
-	groups := slices.DeleteFunc(splitList(overrides[topickey.RetentionGroups]), func(g string) bool { return g == "" })
-	slices.Sort(groups)
-	return strings.Join(slices.Compact(groups), ",")
+// sortedGroups returns the distinct groups, or nil if there are none.
+func sortedGroups(groups []string) []string {
+	return slices.Compact(slices.Sorted(slices.Values(groups)))
 }
 
 // withoutCompaction returns the cleanup policy that a topic with retention groups inherits from the broker.
@@ -34,7 +34,7 @@ func withoutCompaction(policy []string) []string {
 }
 
 func checkRetentionGroups(t *Topic) error {
-	if t.retentionGroups != "" && t.CleanupPolicy.Compact {
+	if len(t.RetentionGroups) > 0 && t.CleanupPolicy.Compact {
 		return &TopicError{Key: "cleanup.policy", text: "a topic with " + topickey.RetentionGroups + " cannot be compacted, " +
 			"because compaction would remove records that the groups have not finished: set cleanup.policy=delete"}
 	}

@@ -5,9 +5,17 @@ import (
 	"gregor/internal/protocol/topickey"
 )
 
-func topicScheduleKeys() []key {
-	return []key{{name: topickey.RetentionSchedule, typ: String, hidden: true, rule: cronLine{},
-		doc: "A cron line such as 0 4 * * *. If set, retention.ms and retention.bytes apply only at these times."}}
+func topicScheduleKeys() []TopicKey {
+	return []TopicKey{{
+		key: key{name: topickey.RetentionSchedule, hidden: true, rule: cronLine{},
+			doc: "A cron line such as 0 4 * * *. If set, retention.ms and retention.bytes apply only at these " +
+				"times."},
+		field: field(func(t *Topic, v string) { t.RetentionSchedule = v }),
+
+		OlderBrokers: harmlessIfIgnored(), Mirror: Copied, InKafka: ignored(),
+		Depends: onNothing(), Internal: unrestricted(),
+		Cleanup: Cleanup{Decides: Yes, UsesState: Yes, BlocksImport: No, Holds: No},
+	}}
 }
 
 // cronLine is the rule for gregor.retention.schedule.

@@ -1,10 +1,6 @@
 package config
 
-import (
-	"time"
-
-	"gregor/internal/config/setting"
-)
+import "time"
 
 const (
 	scrubRate     = "gregor.scrub.bytes.per.second"
@@ -13,9 +9,9 @@ const (
 
 func scrubKeys() []key {
 	return []key{
-		{name: scrubRate, typ: Long, def: "4194304", rule: atLeast(0), dynamic: true, access: setting.Unrelated(),
+		{name: scrubRate, typ: Long, def: "4194304", rule: atLeast(0), dynamic: true, access: Unrelated(),
 			doc: "How fast a broker reads its segments in the background to find damage. 0 turns that off."},
-		{name: scrubInterval, typ: Long, def: "86400000", rule: atLeast(100), dynamic: true, access: setting.Unrelated(),
+		{name: scrubInterval, typ: Long, def: "86400000", rule: atLeast(100), dynamic: true, access: Unrelated(),
 			doc: "The least time between the starts of two passes over all segments."},
 	}
 }

@@ -5,8 +5,6 @@ import (
 	"slices"
 	"strings"
 	"time"
-
-	"gregor/internal/config/setting"
 )
 
 // SecurityProtocol says how a listener is protected. The values are those of Kafka's protocol.
@@ -144,7 +142,7 @@ func (s Setting) Int() int64 {
 }
 
 // Duration returns the value of a key in milliseconds.
-func (s Setting) Duration() time.Duration { return setting.Milliseconds(s.Int()) }
+func (s Setting) Duration() time.Duration { return Milliseconds(s.Int()) }
 
 // Errorf returns a *ValueError that names the key, its origin and, unless it is a secret, its value.
 func (s Setting) Errorf(format string, args ...any) error {

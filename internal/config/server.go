@@ -4,8 +4,6 @@ import (
 	"maps"
 	"math"
 	"time"
-
-	"gregor/internal/config/setting"
 )
 
 // Server is the configuration of one broker, typed and checked. It is made by NewServer and never changes.
@@ -110,6 +108,8 @@ type Server struct {
 	ConsumerGroups   ConsumerGroups
 	ShareGroups      ShareGroups
 	ShareCoordinator ShareCoordinator
+	// StreamsEnabled reports whether group.coordinator.rebalance.protocols lists streams.
+	StreamsEnabled bool
 
 	// HTTP is the listener of the web console.
 	HTTP HTTP
@@ -119,6 +119,13 @@ type Server struct {
 	Disk    Disk
 	Scrub   Scrub
 	Archive Archive
+
+	// Tiering reports whether the broker has tiered storage. Unlike RemoteSystemEnable, it implies a valid RemoteStore.
+	Tiering bool
+	// RemoteStore is the store that RemoteURL or the keys of Aiven's plugin name.
+	RemoteStore Store
+	// BackupInterval is the time between two moments of the continuous backup.
+	BackupInterval time.Duration
 
 	// Authorization is how ACLs are enforced.
 	Authorization Authorization
@@ -136,8 +143,8 @@ type Server struct {
 	// Lines are all settings that were given, the strongest first. Overridden ones are included.
 	Lines []Line
 
-	// values are the effective values of all broker keys, nil for those without one, and each setting.Derived.
-	values
+	// values are the effective values of all broker keys, nil for those without one.
+	values map[string]any
 	// layers are what was given, the strongest source first, one for each source.
 	layers []Layer
 	// static has all static settings, unknown keys too.
@@ -192,7 +199,7 @@ func (s *Server) list(name string) []string {
 }
 
 // duration reads a key in milliseconds.
-func (s *Server) duration(name string) time.Duration { return setting.Milliseconds(s.integer(name)) }
+func (s *Server) duration(name string) time.Duration { return Milliseconds(s.integer(name)) }
 
 // limit reads a key whose largest value means none.
 func (s *Server) limit(name string) int32 {
@@ -234,7 +241,7 @@ func (s *Server) fill() {
 	s.DescribedPartitions = int32(s.integer("max.request.partition.size.limit"))
 	s.QuotaWindows = int32(s.integer("quota.window.num"))
 	s.QuotaWindow = time.Duration(s.integer("quota.window.size.seconds")) * time.Second
-	s.MutationQuotaBurst = setting.Milliseconds(1000 * min(math.MaxInt32, s.ofController("quota.window.num")*s.ofController("quota.window.size.seconds")))
+	s.MutationQuotaBurst = Milliseconds(1000 * min(math.MaxInt32, s.ofController("quota.window.num")*s.ofController("quota.window.size.seconds")))
 	s.DefaultProducerQuota, s.DefaultConsumerQuota = s.integer("quota.producer.default"), s.integer("quota.consumer.default")
 	s.FetchSessionSlots = int32(s.integer("max.incremental.fetch.session.cache.slots"))
 	s.RetentionCheckInterval = s.duration("log.retention.check.interval.ms")
@@ -266,7 +273,7 @@ func (s *Server) fill() {
 	s.GroupMaxSession = s.duration("group.max.session.timeout.ms")
 	s.GroupInitialDelay = max(0, s.duration("group.initial.rebalance.delay.ms"))
 	s.GroupMaxSize = int32(s.integer("group.max.size"))
-	s.OffsetsRetention = setting.Milliseconds(s.integer("offsets.retention.minutes") * minute)
+	s.OffsetsRetention = Milliseconds(s.integer("offsets.retention.minutes") * minute)
 	s.OffsetsRetentionCheck = s.duration("offsets.retention.check.interval.ms")
 	s.OffsetsCommitTimeout = s.duration("offsets.commit.timeout.ms")
 	s.OffsetMetadataMax = int32(s.integer("offset.metadata.max.bytes"))

@@ -4,6 +4,7 @@ import (
 	"errors"
 	"math"
 	"os"
+	"reflect"
 	"strings"
 	"testing"
 	"time"
@@ -27,11 +28,11 @@ func TestDefaults(t *testing.T) {
 		MaxCompactionLagMs: math.MaxInt64, MinCleanableDirtyRatio: 0.5, MaxMessageBytes: 1048588, MaxDecompressedBytes: 2147483639,
 		Compression: Compression{Codec: CodecProducer}, TimestampBeforeMaxMs: math.MaxInt64, TimestampAfterMaxMs: 3600000, MinInsyncReplicas: 1,
 		Magic: 2, DownConversion: true,
+		BackupEnable: true, RemoteCopyLagBytes: -1,
+		KeySubjectStrategy: TopicNameStrategy, ValueSubjectStrategy: TopicNameStrategy,
+		timestampDifferenceMaxMs: math.MaxInt64,
 	}
-	want.topicValues = topicValues{
-		nil, true, false, false, false, want.RetentionMs, int64(-1), int64(0), int64(-1), "TopicNameStrategy", "TopicNameStrategy", nil,
-	}
-	if s.Defaults != want {
+	if !reflect.DeepEqual(s.Defaults, want) {
 		t.Errorf("got  %+v\nwant %+v", s.Defaults, want)
 	}
 }
@@ -159,7 +160,7 @@ func TestPrecedence(t *testing.T) {
 	}
 	merged := Merge(flags, env, file)
 	again, _, err := NewServer(Layer{Values: merged})
-	if err != nil || again.NumPartitions != 5 || again.Defaults != s.Defaults {
+	if err != nil || again.NumPartitions != 5 || !reflect.DeepEqual(again.Defaults, s.Defaults) {
 		t.Errorf("merged %v: %+v, %v", merged, again, err)
 	}
 	for _, bad := range []string{"x", "=1", " =1"} {

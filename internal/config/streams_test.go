@@ -4,8 +4,6 @@ import (
 	"reflect"
 	"testing"
 	"time"
-
-	"gregor/internal/config/setting"
 )
 
 func TestStreamsGroupSettings(t *testing.T) {
@@ -13,18 +11,18 @@ func TestStreamsGroupSettings(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	group, enabled := setting.StreamsGroups.Of(s), setting.StreamsEnabled.Of(s)
+	group, enabled := s.StreamsGroup, s.StreamsEnabled
 	if got := group(nil); !enabled || len(got.RackAwareTags) != 0 || got.WarmupReplicas != 2 {
 		t.Errorf("the defaults are %+v, enabled: %v", got, enabled)
 	}
 	// Values that were stored under other limits are clamped.
 	got := group(map[string]string{
-		setting.StreamsStandbyReplicas.Name: "9", setting.StreamsWarmupReplicas.Name: "0",
-		setting.StreamsTaskOffsetInterval.Name: "1", setting.StreamsRecoveryLag.Name: "5000000000",
-		setting.StreamsInitialDelay.Name: "soon", setting.StreamsRackAwareTags.Name: "zone, rack",
+		standbyReplicasKey: "9", warmupReplicasKey: "0",
+		taskOffsetIntervalKey: "1", recoveryLagKey: "5000000000",
+		streamsDelayKey: "soon", rackAwareTagsKey: "zone, rack",
 		"streams.session.timeout.ms": "50000",
 	})
-	want := setting.StreamsGroup{
+	want := StreamsGroup{
 		SessionTimeout: 50 * time.Second, HeartbeatInterval: 5 * time.Second, AssignmentInterval: time.Second,
 		InitialRebalanceDelay: 3 * time.Second, TaskOffsetInterval: 15 * time.Second, MaxSize: 1<<31 - 1,
 		StandbyReplicas: 2, AcceptableRecoveryLag: 5e9, RackAwareTags: []string{"zone", "rack"},

@@ -1,7 +1,6 @@
 package config
 
 import (
-	"cmp"
 	"fmt"
 	"maps"
 	"slices"
@@ -63,6 +62,8 @@ type Topic struct {
 
 	// KeySchemaValidation and ValueSchemaValidation require produced records to name a registered schema.
 	KeySchemaValidation, ValueSchemaValidation bool
+	// KeySubjectStrategy and ValueSubjectStrategy say in which subject that schema must be.
+	KeySubjectStrategy, ValueSubjectStrategy string
 
 	// Archive is gregor.archive: expired segments are archived before they are deleted.
 	Archive bool
@@ -70,14 +71,29 @@ type Topic struct {
 	Restoring bool
 	// Mirror is gregor.mirror. Unless it is empty, only a link from another cluster appends to the topic.
 	Mirror string
+	// MirrorForks has the text of a mirrorlog.Forks, and MirrorOrigins that of a protocol.Origins.
+	MirrorForks, MirrorOrigins string
+	// RetentionGroups must finish a record before it may expire. They are sorted, and must not be modified.
+	RetentionGroups []string
 	// RetentionSchedule is gregor.retention.schedule, a cron line. It is empty if retention runs at every check.
 	RetentionSchedule string
 	// KeyIndex is gregor.key.index: segments get an index for lookup by key.
 	KeyIndex bool
 	Delivery Delivery
-	topicValues
+	// BackupEnable is gregor.backup.enable: the continuous backup has the topic's records.
+	BackupEnable bool
 
-	retentionGroups string // not a slice, so that a Topic stays comparable
+	// RemoteStorageEnable is also true on a broker without a store, which must not take its segments for the whole log.
+	RemoteStorageEnable   bool
+	RemoteCopyDisable     bool
+	RemoteDeleteOnDisable bool
+	// RemoteCopyLagMs and RemoteCopyLagBytes say when a closed segment is copied to the store.
+	RemoteCopyLagMs, RemoteCopyLagBytes int64
+
+	// RetentionUsesState reports whether a key with Cleanup.UsesState is in use.
+	RetentionUsesState bool
+
+	timestampDifferenceMaxMs int64
 }
 
 // CleanupPolicy is cleanup.policy. Neither means that everything is kept (KIP-1161).
@@ -153,23 +169,31 @@ func validateTopicKey(name, text string) error {
 
 // Topic returns the effective configuration of a topic with the given keys of its own. The error is that of ValidateTopic.
 func (s *Server) Topic(overrides map[string]string) (Topic, error) {
-	if err := s.ValidateTopic(overrides); err != nil {
+	if err := ValidateTopic(overrides); err != nil {
 		return Topic{}, err
 	}
-	return s.typed(overrides), nil
+	t := s.typed(overrides)
+	for _, k := range topicKeys() {
+		if err := k.Depends.check(&t); err != nil {
+			return Topic{}, err
+		}
+	}
+	return t, nil
 }
 
 // ValidateTopic checks the keys of a topic by themselves, as ValidateTopic without a Server does, and together with the broker's defaults.
 func (s *Server) ValidateTopic(overrides map[string]string) error {
-	if err := ValidateTopic(overrides); err != nil {
-		return err
-	}
-	t := s.typed(overrides)
+	_, err := s.Topic(overrides)
+	return err
+}
+
+func checkCompactionLag(t *Topic) error {
 	if t.MinCompactionLagMs > t.MaxCompactionLagMs {
 		return &TopicError{Key: "min.compaction.lag.ms", text: fmt.Sprintf(
-			"conflict topic config setting min.compaction.lag.ms (%d) > max.compaction.lag.ms (%d)", t.MinCompactionLagMs, t.MaxCompactionLagMs)}
+			"conflict topic config setting min.compaction.lag.ms (%d) > max.compaction.lag.ms (%d)",
+			t.MinCompactionLagMs, t.MaxCompactionLagMs)}
 	}
-	return cmp.Or(s.checkArchive(&t), checkDelivery(&t), checkRemote(&t), checkRetentionGroups(&t))
+	return nil
 }
 
 // topicValue returns the effective value of a topic's key: its own, else what the broker's keys give, else the key's default.
@@ -194,7 +218,7 @@ func (s *Server) topicValue(k *key, overrides map[string]string) any {
 			}
 			return v * from.unit
 		case []string:
-			if k.name == "cleanup.policy" && retentionGroupsOf(overrides) != "" {
+			if k.name == "cleanup.policy" && len(listItems(overrides[topickey.RetentionGroups])) > 0 {
 				return withoutCompaction(v)
 			}
 			return v
@@ -209,132 +233,77 @@ func (s *Server) topicValue(k *key, overrides map[string]string) any {
 	return v
 }
 
-// topicReader gives typed access to a topic's effective values.
-type topicReader struct {
-	server    *Server
-	overrides map[string]string
-}
-
-func (r topicReader) value(name string) any {
-	return r.server.topicValue(topicCatalog().byName[name], r.overrides)
-}
-
-func (r topicReader) long(name string) int64 {
-	n, _ := r.value(name).(int64)
-	return n
-}
-
-func (r topicReader) int(name string) int32 { return int32(r.long(name)) }
-
-func (r topicReader) boolean(name string) bool {
-	b, _ := r.value(name).(bool)
-	return b
-}
-
-func (r topicReader) text(name string) string {
-	s, _ := r.value(name).(string)
-	return s
-}
-
-func (r topicReader) list(name string) []string {
-	l, _ := r.value(name).([]string)
-	return l
-}
-
 // typed makes a Topic of valid keys.
-func (s *Server) typed(overrides map[string]string) Topic {
-	r := topicReader{s, overrides}
-	policy := r.list("cleanup.policy")
-	ratio, _ := r.value("min.cleanable.dirty.ratio").(float64)
-	t := Topic{
-		SegmentBytes:           r.int("segment.bytes"),
-		SegmentMs:              r.long("segment.ms"),
-		SegmentJitterMs:        r.long("segment.jitter.ms"),
-		SegmentIndexBytes:      r.int("segment.index.bytes"),
-		IndexIntervalBytes:     r.int("index.interval.bytes"),
-		Preallocate:            r.boolean("preallocate"),
-		FlushMessages:          r.long("flush.messages"),
-		FlushMs:                r.long("flush.ms"),
-		CleanupPolicy:          CleanupPolicy{Delete: slices.Contains(policy, "delete"), Compact: slices.Contains(policy, "compact")},
-		RetentionMs:            r.long("retention.ms"),
-		RetentionBytes:         max(-1, r.long("retention.bytes")),
-		FileDeleteDelayMs:      r.long("file.delete.delay.ms"),
-		DeleteRetentionMs:      r.long("delete.retention.ms"),
-		MinCompactionLagMs:     r.long("min.compaction.lag.ms"),
-		MaxCompactionLagMs:     r.long("max.compaction.lag.ms"),
-		MinCleanableDirtyRatio: ratio,
-		MaxMessageBytes:        r.int("max.message.bytes"),
-		MaxDecompressedBytes:   r.int("max.decompressed.message.bytes"),
-		Compression:            r.compression(),
-		TimestampBeforeMaxMs:   r.long("message.timestamp.before.max.ms"),
-		TimestampAfterMaxMs:    r.long("message.timestamp.after.max.ms"),
-		MinInsyncReplicas:      r.int("min.insync.replicas"),
-		Magic:                  formatMagic(r.text("message.format.version")),
-		DownConversion:         r.boolean("message.downconversion.enable"),
-		UncleanElection:        r.boolean("unclean.leader.election.enable"),
-		LeaderThrottled:        newReplicaSet(r.list("leader.replication.throttled.replicas")),
-		FollowerThrottled:      newReplicaSet(r.list("follower.replication.throttled.replicas")),
-		AcceptsDeadLetters:     r.boolean("errors.deadletterqueue.group.enable"),
+func (s *Server) typed(overrides map[string]string) (t Topic) {
+	for _, k := range topicKeys() {
+		value := s.topicValue(&k.key, overrides)
+		k.field.set(&t, value)
+		if k.Cleanup.UsesState == Yes && isOn(value) {
+			t.RetentionUsesState = true
+		}
 	}
-	if _, ok := overrides["internal.segment.bytes"]; ok {
-		t.SegmentBytes = r.int("internal.segment.bytes")
-	}
-	if r.value("message.timestamp.type") == "LogAppendTime" {
-		t.TimestampType = LogAppendTime
-	}
-	t.Writable, t.Readable = r.open(topickey.WriteEnabled), r.open(topickey.ReadEnabled)
-	r.timestampDifference(&t)
-	t.KeySchemaValidation, t.ValueSchemaValidation = r.boolean(topickey.KeyValidation), r.boolean(topickey.ValueValidation)
-	t.Archive, t.RetentionSchedule = r.boolean(topickey.Archive), r.text(topickey.RetentionSchedule)
-	t.Restoring, t.Mirror = r.boolean(topickey.Restoring), r.text(topickey.Mirror)
-	t.KeyIndex, t.Delivery = r.boolean(topickey.KeyIndex), r.delivery()
-	t.retentionGroups = retentionGroupsOf(overrides)
-	t.topicValues = r.declared()
-	t.inheritLocalRetention()
+	s.applyTimestampDifference(&t, overrides)
 	return t
 }
 
-// open reads a key that has a set of partitions, nil for all.
-func (r topicReader) open(name string) *PartitionSet {
-	s, err := ParsePartitionSet(r.text(name))
+// isOn reports whether a value is true, or else not empty.
+func isOn(value any) bool {
+	if on, isBool := value.(bool); isBool {
+		return on
+	}
+	return format(value) != ""
+}
+
+// applyTimestampDifference lets the key that Kafka had before 3.6 stand in for those that took its place: that of the
+// topic, or the broker's where neither the topic nor the broker has a newer one.
+func (s *Server) applyTimestampDifference(t *Topic, overrides map[string]string) {
+	const difference = "message.timestamp.difference.max.ms"
+	_, own := overrides[difference]
+	if !own && !s.given("log."+difference) {
+		return
+	}
+	stands := func(newer string) bool {
+		_, ok := overrides[newer]
+		return !ok && (own || !s.given("log."+newer))
+	}
+	if stands("message.timestamp.before.max.ms") {
+		t.TimestampBeforeMaxMs = t.timestampDifferenceMaxMs
+	}
+	if stands("message.timestamp.after.max.ms") {
+		t.TimestampAfterMaxMs = t.timestampDifferenceMaxMs
+	}
+}
+
+// openPartitions reads a set of partitions, and returns nil for all.
+func openPartitions(text string) *PartitionSet {
+	s, err := ParsePartitionSet(text)
 	if err != nil || s.String() == "true" {
 		return nil
 	}
 	return &s
 }
 
-// timestampDifference lets the key that Kafka had before 3.6 stand in for those that took its place: that of the topic, or the broker's where neither
-// the topic nor the broker has a newer one.
-func (r topicReader) timestampDifference(t *Topic) {
-	const difference, before, after = "message.timestamp.difference.max.ms", "message.timestamp.before.max.ms", "message.timestamp.after.max.ms"
-	_, own := r.overrides[difference]
-	if !own && !r.server.given("log."+difference) {
-		return
+func codecNamed(name string) Codec {
+	switch name {
+	case "uncompressed":
+		return CodecNone
+	case "gzip":
+		return CodecGzip
+	case "snappy":
+		return CodecSnappy
+	case "lz4":
+		return CodecLZ4
+	case "zstd":
+		return CodecZstd
 	}
-	stands := func(newer string) bool {
-		_, ok := r.overrides[newer]
-		return !ok && (own || !r.server.given("log."+newer))
-	}
-	if stands(before) {
-		t.TimestampBeforeMaxMs = r.long(difference)
-	}
-	if stands(after) {
-		t.TimestampAfterMaxMs = r.long(difference)
-	}
+	return CodecProducer
 }
 
-func (r topicReader) compression() Compression {
-	switch r.value("compression.type") {
-	case "uncompressed":
-		return Compression{Codec: CodecNone}
-	case "gzip":
-		return Compression{Codec: CodecGzip, Level: int(r.int("compression.gzip.level"))}
-	case "snappy":
-		return Compression{Codec: CodecSnappy}
-	case "lz4":
-		return Compression{Codec: CodecLZ4, Level: int(r.int("compression.lz4.level"))}
-	case "zstd":
-		return Compression{Codec: CodecZstd, Level: int(r.int("compression.zstd.level"))}
+// levelOf stores the level of a codec if the topic uses that codec.
+func levelOf(codec Codec) func(*Topic, int32) {
+	return func(t *Topic, level int32) {
+		if t.Compression.Codec == codec {
+			t.Compression.Level = int(level)
+		}
 	}
-	return Compression{Codec: CodecProducer}
 }

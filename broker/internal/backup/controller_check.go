@@ -7,7 +7,7 @@ import (
 
 	"gregor/broker/internal/core/jobs"
 	"gregor/broker/internal/core/relay"
-	"gregor/internal/config/setting"
+	"gregor/internal/config"
 	"gregor/internal/problem"
 )
 
@@ -38,8 +38,8 @@ func (s *Service) checkController(ctx context.Context) error {
 	if silent, ok := errors.AsType[relay.Unreachable](err); !ok || !silent.Unsupported {
 		return nil // other checks report a controller that does not answer
 	}
-	if setting.BackupScope.Of(s.config.Current()) == setting.ScopeAuto {
-		if scope, err := s.objects.scope(ctx, s.started.Add(-clockSlack)); err == nil && scope == setting.ScopeTiered {
+	if config.BackupScope.Of(s.config.Current()) == config.ScopeAuto {
+		if scope, err := s.objects.scope(ctx, s.started.Add(-clockSlack)); err == nil && scope == config.ScopeTiered {
 			return nil // an older release makes these backups without knowing the question
 		}
 	}

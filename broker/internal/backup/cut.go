@@ -13,7 +13,6 @@ import (
 	"gregor/broker/internal/core/controller"
 	"gregor/broker/internal/core/prose"
 	"gregor/broker/internal/core/relay"
-	"gregor/internal/config/setting"
 	"gregor/internal/config/systemtopic"
 	"gregor/internal/meta"
 	"gregor/internal/protocol/topickey"
@@ -115,7 +114,7 @@ func (c *cut) confirm(known Logs, clustered bool) error {
 
 // OptedOut reports whether the keys of a topic keep its records out of the continuous backup.
 func OptedOut(topic string, keys map[string]string) bool {
-	return systemtopic.Named(topic) == nil && strings.EqualFold(strings.TrimSpace(keys[setting.BackupEnable.Name]), "false")
+	return systemtopic.Named(topic) == nil && strings.EqualFold(strings.TrimSpace(keys[topickey.BackupEnable]), "false")
 }
 
 func (c *cut) confirmPartition(p Partition, state meta.PartitionState, excluded bool, known Logs) {

@@ -13,7 +13,6 @@ import (
 	"gregor/broker/internal/core/relay"
 	"gregor/broker/internal/replication/replica"
 	"gregor/internal/config"
-	"gregor/internal/config/setting"
 	"gregor/internal/config/systemtopic"
 	"gregor/log"
 )
@@ -164,7 +163,7 @@ func (t *participant) read(id Partition, p *replica.Partition, epoch int32) posi
 	at.From = max(at.From, at.Start)
 	at.To = max(l.HighWatermark(), at.From)
 	at.LogEnd = l.EndOffset()
-	at.Tiered = setting.RemoteStorageEnable.Of(conf) || at.From > at.Start
+	at.Tiered = conf.RemoteStorageEnable || at.From > at.Start
 	if at.Tiered {
 		for _, e := range tier.Epochs() {
 			at.Epochs = append(at.Epochs, log.EpochStart(e))

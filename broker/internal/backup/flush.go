@@ -14,7 +14,7 @@ import (
 	"gregor/broker/internal/storage/committed"
 	"gregor/broker/internal/tiered/objectstore"
 	"gregor/broker/internal/tiered/owner"
-	"gregor/internal/config/setting"
+	"gregor/internal/config"
 	"gregor/internal/limits/backoff"
 )
 
@@ -42,7 +42,7 @@ type flushRequest struct {
 // failure. A single broker may have the only copy, so it outlasts a deadline of ctx while its uploads make progress.
 // Flush does nothing for a nil Service.
 func (s *Service) Flush(ctx context.Context) error {
-	if s == nil || errors.Is(ctx.Err(), context.Canceled) || !s.mayBeContinuous() || s.Status().Scope == setting.ScopeTiered {
+	if s == nil || errors.Is(ctx.Err(), context.Canceled) || !s.mayBeContinuous() || s.Status().Scope == config.ScopeTiered {
 		return nil
 	}
 	err := s.flush(ctx)
@@ -83,10 +83,10 @@ func (s *Service) warnOfIncomplete(cause error) {
 // isContinuous is false while the store may have the scope tiered, which promises no last backup. A broker that
 // restores itself is about to lose its disk, so it does not take that chance.
 func (s *Service) isContinuous() bool {
-	if s.Status().Scope == "" && setting.RestoreIfEmpty.Of(s.config.Settings) != "false" {
+	if s.Status().Scope == "" && config.RestoreIfEmpty.Of(s.config.Settings) != "false" {
 		return true
 	}
-	return cmp.Or(s.Status().Scope, setting.BackupScope.Of(s.config.Current())) == setting.ScopeAll
+	return cmp.Or(s.Status().Scope, config.BackupScope.Of(s.config.Current())) == config.ScopeAll
 }
 
 // storeMayReturn reports whether the store has an outage that is worth waiting out.
@@ -175,7 +175,7 @@ func (s *Service) syncTree(ctx context.Context) error {
 }
 
 func (s *Service) answerFlush(ctx context.Context, in flushRequest) (none struct{}, _ error) {
-	if !setting.RemoteBackup.Of(s.config.Settings) {
+	if !config.RemoteBackup.Of(s.config.Settings) {
 		return none, errors.New("the controller has gregor.remote.backup=false")
 	}
 	in.result = make(chan error, 1)

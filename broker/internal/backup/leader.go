@@ -13,7 +13,7 @@ import (
 	"gregor/broker/internal/core/relay"
 	"gregor/broker/internal/replication/replica"
 	"gregor/broker/internal/storage/committed"
-	"gregor/internal/config/setting"
+	"gregor/internal/config"
 	"gregor/internal/config/systemtopic"
 	"gregor/log"
 	"gregor/log/batch"
@@ -42,11 +42,11 @@ func answer[In, Out any](c Config, q relay.Question[In, Out], f func(context.Con
 
 func (s *Service) describeTiered(_ context.Context, _ struct{}) (led []Tiered, err error) {
 	if s.Status().Scope == "" { // the controller may be of a release that sends no notices
-		s.noticed.Store(&notice{Status: Status{Scope: setting.ScopeTiered}})
+		s.noticed.Store(&notice{Status: Status{Scope: config.ScopeTiered}})
 	}
 	for _, t := range s.config.Catalog.Unsorted() {
 		c := t.Config()
-		if !setting.RemoteStorageEnable.Of(c) {
+		if !c.RemoteStorageEnable {
 			continue
 		}
 		var one Tiered

@@ -9,7 +9,7 @@ import (
 
 	"gregor/broker/internal/core/controller"
 	"gregor/broker/internal/replication/replica"
-	"gregor/internal/config/setting"
+	"gregor/internal/config"
 	"gregor/internal/config/systemtopic"
 	"gregor/internal/limits/backoff"
 )
@@ -23,7 +23,7 @@ var errNoMajority = errors.New("no majority of the quorum is running")
 // writes until other brokers lead its partitions. The last moment comes first if the stop ends the majority, or leaves
 // too few replicas for a new leader to learn which records are committed.
 func (s *Service) Leave(ctx context.Context, handOver func(context.Context)) error {
-	if s == nil || ctx.Err() != nil || !s.mayBeContinuous() || s.Status().Scope == setting.ScopeTiered {
+	if s == nil || ctx.Err() != nil || !s.mayBeContinuous() || s.Status().Scope == config.ScopeTiered {
 		handOver(ctx)
 		return nil
 	}
@@ -90,7 +90,7 @@ func (s *Service) readEnds() acknowledged {
 	ends := acknowledged{}
 	for _, t := range s.config.Catalog.Unsorted() {
 		_, covered := stageOf(t.Name)
-		if !covered || systemtopic.Named(t.Name) == nil && !setting.BackupEnable.Of(t.Config()) {
+		if !covered || systemtopic.Named(t.Name) == nil && !t.Config().BackupEnable {
 			continue
 		}
 		for _, p := range t.Partitions() {

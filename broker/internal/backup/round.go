@@ -11,7 +11,7 @@ import (
 	"gregor/broker/internal/core/controller"
 	"gregor/broker/internal/core/relay"
 	"gregor/broker/internal/replication/replica"
-	"gregor/internal/config/setting"
+	"gregor/internal/config"
 	"gregor/internal/config/systemtopic"
 	"gregor/internal/meta"
 )
@@ -171,16 +171,16 @@ func (r *round) storeLogs(ctx context.Context) (parts []logPart, err error) {
 
 // backUpTiered is an attempt with the scope tiered.
 func (s *Service) backUpTiered(ctx context.Context) error {
-	interval, began := setting.RemoteBackupInterval.Of(s.config.Settings), s.config.Now()
+	interval, began := config.RemoteBackupInterval.Of(s.config.Settings), s.config.Now()
 	s.known = s.outlines()
 	if err := s.backUp(ctx); err != nil {
 		s.due = time.Now().Add(s.retry.Next(retryDelay, interval))
-		s.announce(ctx, notice{Status: Status{Scope: setting.ScopeTiered, Newest: s.Status().Newest}})
+		s.announce(ctx, notice{Status: Status{Scope: config.ScopeTiered, Newest: s.Status().Newest}})
 		return err
 	}
 	s.retry.Reset()
 	s.due = time.Now().Add(interval)
-	s.announce(ctx, notice{Status: Status{Scope: setting.ScopeTiered, Newest: began}})
+	s.announce(ctx, notice{Status: Status{Scope: config.ScopeTiered, Newest: began}})
 	if s.mustPrune {
 		_ = s.pruning.Do(ctx, s.prune) // the job has the error
 	}
@@ -202,7 +202,7 @@ func (s *Service) prune(ctx context.Context) error {
 }
 
 func (s *Service) mustNotWait() bool {
-	return !maps.Equal(s.outlines(), s.known) || setting.BackupScope.Of(s.config.Current()) == setting.ScopeAll
+	return !maps.Equal(s.outlines(), s.known) || config.BackupScope.Of(s.config.Current()) == config.ScopeAll
 }
 
 // outline is what must not wait for the next interval, because a restore would lose copied records without it.
@@ -215,7 +215,7 @@ type outline struct {
 func (s *Service) outlines() map[[16]byte]outline {
 	all := map[[16]byte]outline{}
 	for _, t := range s.config.Catalog.Unsorted() {
-		if c := t.Config(); setting.RemoteStorageEnable.Of(c) {
+		if c := t.Config(); c.RemoteStorageEnable {
 			all[t.ID] = outline{len(t.Partitions()), c.RetentionMs, c.RetentionBytes}
 		}
 	}

@@ -6,19 +6,19 @@ import (
 
 	"gregor/broker/internal/backup/extents"
 	"gregor/broker/internal/tiered/layout"
-	"gregor/internal/config/setting"
+	"gregor/internal/config"
 )
 
 // clockSlack is how far the clock of the store or of another broker may differ.
 const clockSlack = time.Minute
 
 func (s *Service) mayBeContinuous() bool {
-	return setting.RemoteBackup.Of(s.config.Settings) && setting.BackupScope.Of(s.config.Current()) != setting.ScopeTiered
+	return config.RemoteBackup.Of(s.config.Settings) && config.BackupScope.Of(s.config.Current()) != config.ScopeTiered
 }
 
 // chooseScope sets s.scope. With ScopeAuto, it keeps the one that the store has.
 func (s *Service) chooseScope(ctx context.Context) (err error) {
-	if scope := setting.BackupScope.Of(s.config.Current()); scope != setting.ScopeAuto {
+	if scope := config.BackupScope.Of(s.config.Current()); scope != config.ScopeAuto {
 		s.scope = scope
 	} else if s.scope == "" {
 		s.scope, err = s.objects.scope(ctx, s.started.Add(-clockSlack))
@@ -36,23 +36,23 @@ func (o objects) scope(ctx context.Context, before time.Time) (string, error) {
 	case err != nil:
 		return "", err
 	case x != nil && x.Delta == nil:
-		return setting.ScopeTiered, nil
+		return config.ScopeTiered, nil
 	case x != nil:
-		return setting.ScopeAll, nil
+		return config.ScopeAll, nil
 	}
 	for _, err := range o.store.List(ctx, extents.Prefix) { // its indexes are lost
 		if err != nil {
 			return "", err
 		}
-		return setting.ScopeAll, nil
+		return config.ScopeAll, nil
 	}
 	for object, err := range o.store.List(ctx, "") {
 		if err != nil {
 			return "", err
 		}
 		if _, isSegment := layout.ParseKey(object.Key); isSegment && object.Modified.Before(before) {
-			return setting.ScopeTiered, nil
+			return config.ScopeTiered, nil
 		}
 	}
-	return setting.ScopeAll, nil
+	return config.ScopeAll, nil
 }

@@ -18,7 +18,6 @@ import (
 	"gregor/broker/internal/replication/replica"
 	"gregor/broker/internal/tiered/objectstore"
 	"gregor/internal/config"
-	"gregor/internal/config/setting"
 	"gregor/internal/limits/backoff"
 	"gregor/internal/meta"
 	"gregor/internal/problem"
@@ -112,7 +111,7 @@ func Start(c Config) *Service {
 		Symptom: "the controller has stored no backup in the bucket",
 		Fix:     "check the bucket, and the leaders of all partitions",
 		Quiet:   5 * time.Second, // any change of a leader can cause failures
-		Grace:   min(setting.RemoteBackupInterval.Of(c.Settings), jobs.ClusterGrace/2),
+		Grace:   min(config.RemoteBackupInterval.Of(c.Settings), jobs.ClusterGrace/2),
 		Stall:   10 * partTimeout,
 	})
 	s.pruning = c.Jobs.Job(jobs.Spec{
@@ -146,7 +145,7 @@ func Start(c Config) *Service {
 		s.running.Go(func() { s.releaseHolds(s.lifetime) })
 		s.running.Go(func() { s.watchController(s.lifetime) })
 	}
-	if setting.RemoteBackup.Of(c.Settings) {
+	if config.RemoteBackup.Of(c.Settings) {
 		s.running.Go(func() { s.run(s.lifetime) })
 	}
 	return s
@@ -160,7 +159,7 @@ func (s *Service) Stop() {
 
 // AliveUntil returns Summary.AliveUntil for an index that is stored now.
 func AliveUntil(now time.Time, settings *config.Server) time.Time {
-	return now.Add(2*setting.RemoteBackupInterval.Of(settings) + time.Minute)
+	return now.Add(2*config.RemoteBackupInterval.Of(settings) + time.Minute)
 }
 
 func (s *Service) summary(began time.Time) Summary {
@@ -174,7 +173,7 @@ func (s *Service) summary(began time.Time) Summary {
 // renewalInterval is how often a backup without changes stores its time. In an outage the write fails, which stops
 // Status.Newest from advancing.
 func (s *Service) renewalInterval() time.Duration {
-	interval := setting.RemoteBackupInterval.Of(s.config.Settings)
+	interval := config.RemoteBackupInterval.Of(s.config.Settings)
 	isSet := interval == s.interval()
 	if _, outage := s.config.Outage(); isSet || outage != nil {
 		return interval
@@ -182,7 +181,7 @@ func (s *Service) renewalInterval() time.Duration {
 	return defaultRenewal
 }
 
-func (s *Service) interval() time.Duration  { return setting.BackupInterval.Of(s.config.Settings) }
+func (s *Service) interval() time.Duration  { return s.config.Settings.BackupInterval }
 func (s *Service) retention() time.Duration { return s.config.Retention() }
 
 func (s *Service) run(ctx context.Context) {
@@ -201,7 +200,7 @@ func (s *Service) run(ctx context.Context) {
 		case <-time.After(min(time.Until(s.due), pollInterval)):
 			// A broker that has lost the role drops its state at once, because another one continues the backup.
 			isDue := !time.Now().Before(s.due) || !s.isController()
-			if isDue || (s.scope == setting.ScopeTiered && s.mustNotWait()) {
+			if isDue || (s.scope == config.ScopeTiered && s.mustNotWait()) {
 				_ = s.attempt(ctx, false) // the job has the error
 			}
 		}
@@ -228,7 +227,7 @@ func (s *Service) attempt(ctx context.Context, final bool) error {
 			s.due = time.Now().Add(s.retry.Next(firstRetry, s.interval()))
 			return err
 		}
-		if s.scope == setting.ScopeAll {
+		if s.scope == config.ScopeAll {
 			return s.recordMoment(ctx, final)
 		}
 		s.dropRecorder()

@@ -7,14 +7,14 @@ import (
 
 	"gregor/broker/internal/core/controller"
 	"gregor/broker/internal/core/relay"
-	"gregor/internal/config/setting"
+	"gregor/internal/config"
 )
 
 const noticeQuestion relay.Question[notice, struct{}] = "backup.notice"
 
 // Status is the state of the backup, as the controller has last reported it.
 type Status struct {
-	// Scope is setting.ScopeAll or setting.ScopeTiered. It is empty until a controller has read the store.
+	// Scope is config.ScopeAll or config.ScopeTiered. It is empty until a controller has read the store.
 	Scope string `json:"scope"`
 	// Newest is the time of the newest consistent moment that can be restored, or zero. In an idle cluster it advances
 	// without a write to the store. It is zero while damage is being repaired.
@@ -42,7 +42,7 @@ type notice struct {
 
 func (r *recorder) notice() notice {
 	n := notice{Needed: map[string]map[int32]int64{}, Status: Status{
-		Scope: setting.ScopeAll, Newest: r.wholeAt, Oldest: r.expired.oldest.Taken, Behind: r.behind,
+		Scope: config.ScopeAll, Newest: r.wholeAt, Oldest: r.expired.oldest.Taken, Behind: r.behind,
 		Erased: r.erased, NotErased: r.notErased, LostObjects: len(r.damage.lost),
 	}}
 	if r.damage.awaitsWhole {
@@ -95,8 +95,8 @@ func (s *Service) NeededFrom(topic string, topicID [16]byte, partition int32) in
 		return starts[partition]
 	}
 	t := s.config.Catalog.ByName(topic)
-	if n.Scope == setting.ScopeAll && t != nil && t.ID == topicID &&
-		setting.RemoteStorageEnable.Of(t.Config()) && setting.BackupEnable.Of(t.Config()) {
+	if n.Scope == config.ScopeAll && t != nil && t.ID == topicID &&
+		t.Config().RemoteStorageEnable && t.Config().BackupEnable {
 		return 0 // the next moment will have it
 	}
 	return math.MaxInt64

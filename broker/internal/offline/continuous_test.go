@@ -22,7 +22,7 @@ import (
 	"gregor/broker/internal/testkit/tieredtest"
 	"gregor/broker/internal/tiered/objectstore"
 	"gregor/broker/internal/tiered/owner"
-	"gregor/internal/config/setting"
+	"gregor/internal/config"
 	"gregor/internal/testkit/waittest"
 	"gregor/log/batch"
 )
@@ -30,7 +30,7 @@ import (
 // newContinuousSite returns a site with the default scope.
 func newContinuousSite(t testing.TB) *site {
 	s := newSite(t)
-	s.scope = setting.ScopeAuto
+	s.scope = config.ScopeAuto
 	return s
 }
 
@@ -174,7 +174,7 @@ func TestBucketInUseKeepsItsScope(t *testing.T) {
 		b := s.startWith(dir, "ab")
 		s.awaitBackup()
 		b.Stop()
-		s.scope = setting.ScopeAuto
+		s.scope = config.ScopeAuto
 		b = s.start(dir, "log.initial.task.delay.ms", "0")
 		b.Dial().CreateTopic("plain", 1)
 		s.put(b, "plain", "a record")

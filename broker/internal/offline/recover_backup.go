@@ -13,7 +13,6 @@ import (
 	"gregor/broker/internal/quorum/recovery"
 	"gregor/broker/internal/tiered/bucket"
 	"gregor/internal/config"
-	"gregor/internal/config/setting"
 	"gregor/internal/meta"
 )
 
@@ -46,20 +45,20 @@ type backupComparison struct {
 // compareWithBackup also has the plan skip the schema ids of a newer backup. No state of the bucket makes it fail.
 func compareWithBackup(ctx context.Context, conf *config.Server, plan *recovery.Plan) (backupComparison, error) {
 	wasMade := backup.WasMade(ctx, plan.Metadata())
-	if !setting.Tiering.Of(conf) {
+	if !conf.Tiering {
 		if !wasMade {
 			return backupComparison{}, nil
 		}
 		return notCompared("these settings name no bucket", "with the node's --config, or --set gregor.remote.url=URL"), nil
 	}
-	b, err := loadBackup(ctx, setting.RemoteStore.Of(conf))
+	b, err := loadBackup(ctx, conf.RemoteStore)
 	switch {
 	case ctx.Err() != nil:
 		return backupComparison{}, ctx.Err()
 	case errors.Is(err, backup.ErrNone) && !wasMade:
 		return backupComparison{}, nil
 	case err != nil:
-		return notCompared(fmt.Sprintf("%s: %v", setting.RemoteStore.Of(conf), err), "when the bucket can be read"), nil
+		return notCompared(fmt.Sprintf("%s: %v", conf.RemoteStore, err), "when the bucket can be read"), nil
 	case b.ClusterID != plan.ClusterID():
 		return backupComparison{verdict: fmt.Sprintf("The bucket has a backup of another cluster, %s. If that was\n"+
 			"restored from this one, use it and do not recover. Otherwise check gregor.remote.url.\n\n", b.ClusterID)}, nil
@@ -82,7 +81,7 @@ func notCompared(cause, fix string) backupComparison {
 }
 
 // loadBackup reads on another goroutine, because a mount that hangs ignores the context.
-func loadBackup(ctx context.Context, location setting.Store) (*backup.Backup, error) {
+func loadBackup(ctx context.Context, location config.Store) (*backup.Backup, error) {
 	ctx, cancel := context.WithTimeout(ctx, bucketTimeout)
 	defer cancel()
 	store, err := bucket.Open(ctx, location)

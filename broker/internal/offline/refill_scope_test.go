@@ -6,12 +6,12 @@ import (
 	"testing"
 
 	"gregor/broker/internal/testkit/brokertest"
-	"gregor/internal/config/setting"
+	"gregor/internal/config"
 	"gregor/internal/problem"
 )
 
 func TestLostPartitionsThatTheBackupLacksAreReported(t *testing.T) {
-	for scope, want := range map[string]string{setting.ScopeTiered: "out-1\nt-1\n", setting.ScopeAll: "out-1\n"} {
+	for scope, want := range map[string]string{config.ScopeTiered: "out-1\nt-1\n", config.ScopeAll: "out-1\n"} {
 		brokertest.Subtest(t, scope, func(t testing.TB) {
 			s, kept := newSite(t), t.TempDir()
 			s.scope = scope
@@ -21,7 +21,7 @@ func TestLostPartitionsThatTheBackupLacksAreReported(t *testing.T) {
 			s.awaitBackup()
 			b.Stop()
 
-			s.scope = setting.ScopeAuto
+			s.scope = config.ScopeAuto
 			s.start(kept).AwaitStuck(problem.PartitionsLost, "started again empty")
 			listed, err := os.ReadFile(filepath.Join(kept, "gregor-partitions-lost.txt"))
 			s.must(err)

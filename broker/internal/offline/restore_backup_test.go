@@ -17,7 +17,7 @@ import (
 	"gregor/broker/internal/testkit/memstore"
 	"gregor/broker/internal/testkit/tieredtest"
 	"gregor/broker/internal/tiered/objectstore"
-	"gregor/internal/config/setting"
+	"gregor/internal/config"
 	"gregor/internal/meta"
 	"gregor/internal/problem"
 	"gregor/internal/testkit/waittest"
@@ -160,7 +160,7 @@ func TestBackupsThatCannotBeDeletedAreAProblem(t *testing.T) {
 func TestBackupNamesTheBrokerWithoutABucket(t *testing.T) {
 	brokertest.Run(t, func(t testing.TB) {
 		s := newSite(t)
-		s.scope = setting.ScopeAuto
+		s.scope = config.ScopeAuto
 		c := brokertest.NewCluster(t, 2).OnZooKeeper()
 		controller := c.StartWith(0, broker.Config{})
 		other := c.StartWith(1, broker.Config{}, s.settings()...)

@@ -22,7 +22,6 @@ import (
 	"gregor/broker/internal/tiered/layout"
 	"gregor/broker/internal/tiered/objectstore"
 	"gregor/internal/config"
-	"gregor/internal/config/setting"
 	"gregor/internal/testkit/waittest"
 	"gregor/log/batch"
 )
@@ -37,8 +36,8 @@ type site struct {
 }
 
 func newSite(t testing.TB) *site {
-	s := &site{TB: t, folder: t.TempDir(), scope: setting.ScopeTiered}
-	store, err := bucket.Open(t.Context(), setting.Store{Dir: s.folder})
+	s := &site{TB: t, folder: t.TempDir(), scope: config.ScopeTiered}
+	store, err := bucket.Open(t.Context(), config.Store{Dir: s.folder})
 	s.must(err)
 	t.Cleanup(func() { store.Close() })
 	s.store = store

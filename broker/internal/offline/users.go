@@ -12,7 +12,6 @@ import (
 	"gregor/broker/internal/security/sasl/scram"
 	"gregor/broker/internal/storage/metadatadir"
 	"gregor/internal/config"
-	"gregor/internal/config/setting"
 	"gregor/internal/meta"
 	"gregor/log/vfs"
 )
@@ -108,7 +107,7 @@ func explainReadOnly(err error, n *node) error {
 	}
 	return fmt.Errorf("%s belongs to a node of a cluster, whose users can be changed only while it runs: start the "+
 		"cluster, and run gregor security user with -b or -F in place of --config and --data-dir; if the nodes' own "+
-		"password is lost, start them all with the new one and %s=true", n.dir, setting.ResetPassword.Name)
+		"password is lost, start them all with the new one and %s=true", n.dir, config.ResetPassword.Name())
 }
 
 // prepareMetadataDir creates the directory of a broker that has never started. It refuses those of Apache Kafka, which

@@ -8,7 +8,7 @@ import (
 	"strconv"
 	"strings"
 
-	"gregor/internal/protocol/topickey"
+	"gregor/internal/config"
 )
 
 // DevBroker is what a single broker for tests provides.
@@ -73,21 +73,30 @@ func (s *State) skipReplicas(t *topic) {
 }
 
 func (s *State) skipSettings(t topic, broker DevBroker) {
-	for _, feature := range []struct {
-		key      string
+	for _, need := range []struct {
+		feature  config.Feature
 		provided bool
 		cause    string
 	}{
-		{"remote.storage.enable", broker.Tiering, "tiered storage is off"},
-		{topickey.BackupEnable, broker.Backup, "there is no backup"},
-		{topickey.Archive, broker.Archive, "gregor.archive.dir is not set"},
-		{topickey.KeyValidation, broker.Registry, "the schema registry is off"},
-		{topickey.ValueValidation, broker.Registry, "the schema registry is off"},
+		{config.TieringFeature, broker.Tiering, "tiered storage is off"},
+		{config.BackupFeature, broker.Backup, "there is no backup"},
+		{config.ArchiveFeature, broker.Archive, "gregor.archive.dir is not set"},
+		{config.RegistryFeature, broker.Registry, "the schema registry is off"},
 	} {
-		if !feature.provided && strings.EqualFold(strings.TrimSpace(t.setting(feature.key)), "true") {
-			s.skip(t.keys[feature.key], feature.key+", because "+feature.cause)
-			delete(t.Settings, feature.key)
-			delete(t.keys, feature.key)
+		if !need.provided {
+			s.skipFeature(t, need.feature, need.cause)
+		}
+	}
+}
+
+// skipFeature leaves out the settings that turn a feature on.
+func (s *State) skipFeature(t topic, feature config.Feature, cause string) {
+	for _, key := range config.AllTopicKeys() {
+		name := key.Name()
+		if key.Depends.Feature == feature && strings.EqualFold(strings.TrimSpace(t.setting(name)), "true") {
+			s.skip(t.keys[name], name+", because "+cause)
+			delete(t.Settings, name)
+			delete(t.keys, name)
 		}
 	}
 }

@@ -6,8 +6,6 @@ import (
 	"sync"
 
 	"gregor/internal/config"
-	"gregor/internal/config/setting"
-	"gregor/internal/protocol/topickey"
 )
 
 // The names of the topics.
@@ -68,17 +66,13 @@ type Layout struct {
 
 // requiredOfAll returns the values that every topic needs. They are the defaults, so a new topic does not store them.
 func requiredOfAll() map[string]string {
-	return map[string]string{
-		uncleanElection: "false",
-		// State must be readable without the store.
-		"remote.storage.enable": "false",
-		// These would let others write to the topic, or delete from it.
-		"errors.deadletterqueue.group.enable": "false",
-		topickey.DeliverTo:                    "",
-		topickey.Restoring:                    "false",
-		// The topic's owner decides what may go.
-		topickey.RetentionGroups: "",
+	required := map[string]string{}
+	for _, key := range config.AllTopicKeys() {
+		if key.Internal.Applies == config.Yes {
+			required[key.Name()] = key.Internal.Value
+		}
 	}
+	return required
 }
 
 var table = sync.OnceValue(func() []*Topic {
@@ -120,8 +114,8 @@ var table = sync.OnceValue(func() []*Topic {
 		},
 		Internal: true,
 		layout:   remoteMetadataLayout,
-		enabled:  func(s *config.Server) bool { return setting.Tiering.Of(s) },
-		neededBy: func(c *config.Topic) bool { return setting.RemoteStorageEnable.Of(c) },
+		enabled:  func(s *config.Server) bool { return s.Tiering },
+		neededBy: func(c *config.Topic) bool { return c.RemoteStorageEnable },
 		toDelete: "turn remote.storage.enable off on all topics, and restart the brokers without a store first",
 	}, {
 		Name: Schemas, Holds: "the schema registry", ReplicationKey: offsetsReplication,
@@ -168,7 +162,7 @@ func shareStateLayout(s *config.Server) Layout {
 
 func remoteMetadataLayout(s *config.Server) Layout {
 	return Layout{
-		Partitions:  int32(setting.RemoteMetadataPartitions.Of(s)),
+		Partitions:  int32(config.RemoteMetadataPartitions.Of(s)),
 		Replication: s.OffsetsTopicReplication, ReplicationSet: s.OffsetsTopicReplicationSet,
 	}
 }

@@ -1,5 +1,5 @@
 // Package topickey names the topic settings that Apache Kafka does not have, for the broker and the commands.
-// Package internal/config/setting declares them.
+// Package internal/config declares them.
 package topickey
 
 import "strings"

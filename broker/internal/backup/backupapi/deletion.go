@@ -5,7 +5,7 @@ import (
 	"time"
 
 	"gregor/broker/internal/core/api"
-	"gregor/internal/config/setting"
+	"gregor/internal/config"
 	"gregor/internal/limits/backoff"
 	"gregor/internal/protocol"
 )
@@ -16,12 +16,12 @@ const lastMomentTimeout = 3 * time.Second
 func (s *Service) prepareDeletion(
 	ctx context.Context, req api.Request, planned protocol.PlannedDeletion,
 ) (point protocol.RestorePoint, _ error) {
-	if status := s.config.Backups.Status(); !s.enabled() || status.Scope != setting.ScopeAll || status.Newest.IsZero() {
+	if status := s.config.Backups.Status(); !s.enabled() || status.Scope != config.ScopeAll || status.Newest.IsZero() {
 		return point, nil
 	}
 	for _, name := range api.Distinct(planned.Topics) {
 		t := s.config.Catalog.ByName(name)
-		if t != nil && setting.BackupEnable.Of(t.Config()) && !t.Config().Restoring && req.May(api.Delete, api.Topic(name)) {
+		if t != nil && t.Config().BackupEnable && !t.Config().Restoring && req.May(api.Delete, api.Topic(name)) {
 			point.Topics = append(point.Topics, name)
 		}
 	}

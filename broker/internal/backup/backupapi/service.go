@@ -20,7 +20,6 @@ import (
 	"gregor/broker/internal/tiered/objectstore"
 	"gregor/internal/admin"
 	"gregor/internal/config"
-	"gregor/internal/config/setting"
 	"gregor/internal/config/systemtopic"
 	"gregor/internal/meta"
 	"gregor/internal/protocol"
@@ -74,7 +73,7 @@ func (s *Service) answerContinues(ctx context.Context, _ api.Request, id string)
 }
 
 func (s *Service) enabled() bool {
-	return s.config.Backups != nil && setting.RemoteBackup.Of(s.config.Settings)
+	return s.config.Backups != nil && config.RemoteBackup.Of(s.config.Settings)
 }
 
 // Age returns that of the newest moment that can be restored. While none is known it counts from the broker's start,
@@ -93,7 +92,7 @@ func (s *Service) describe(_ context.Context, req api.Request, _ struct{}) (prot
 	}
 	now := s.config.Backups.Status()
 	status := protocol.BackupStatus{
-		Enabled: true, Store: storeURL(setting.RemoteStore.Of(s.config.Settings)), Scope: now.Scope, Newest: now.Newest,
+		Enabled: true, Store: storeURL(s.config.Settings.RemoteStore), Scope: now.Scope, Newest: now.Newest,
 		Oldest: now.Oldest, Erased: now.Erased, Bytes: now.Bytes, Behind: now.Behind, LostObjects: now.LostObjects,
 		NotErased: now.NotErased,
 	}
@@ -101,10 +100,10 @@ func (s *Service) describe(_ context.Context, req api.Request, _ struct{}) (prot
 		status.AgeMs = new(age.Milliseconds())
 	}
 	for _, t := range s.config.Catalog.All() {
-		covered := now.Scope != setting.ScopeTiered && setting.BackupEnable.Of(t.Config())
+		covered := now.Scope != config.ScopeTiered && t.Config().BackupEnable
 		switch {
 		case covered || systemtopic.Named(t.Name) != nil || !req.May(api.Describe, api.Topic(t.Name)):
-		case setting.RemoteStorageEnable.Of(t.Config()):
+		case t.Config().RemoteStorageEnable:
 			status.OnlySegments = append(status.OnlySegments, t.Name)
 		default:
 			status.NotCovered = append(status.NotCovered, t.Name)

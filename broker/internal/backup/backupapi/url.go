@@ -4,12 +4,12 @@ import (
 	"net/url"
 	"strings"
 
-	"gregor/internal/config/setting"
+	"gregor/internal/config"
 )
 
 // storeURL returns the URL to give to a restore. A cluster that was restored without sse would store unencrypted
 // objects. The options for credentials and files are left out, because they belong to a machine.
-func storeURL(store setting.Store) string {
+func storeURL(store config.Store) string {
 	options := url.Values{}
 	for name, value := range map[string]string{
 		"endpoint": store.Endpoint, "region": store.Region, "path.style": store.PathStyle,

@@ -4,7 +4,6 @@ import (
 	"testing"
 
 	"gregor/internal/config"
-	"gregor/internal/config/setting"
 )
 
 func TestStatusShowsAURLThatKeepsTheEncryption(t *testing.T) {
@@ -14,7 +13,7 @@ func TestStatusShowsAURLThatKeepsTheEncryption(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		if got := storeURL(setting.RemoteStore.Of(settings)); got != want {
+		if got := storeURL(settings.RemoteStore); got != want {
 			t.Errorf("got %s, want %s", got, want)
 		}
 	}

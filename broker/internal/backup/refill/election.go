@@ -18,7 +18,8 @@ import (
 	"gregor/broker/internal/replication/logend"
 	"gregor/broker/internal/replication/lostend"
 	"gregor/broker/internal/replication/replica"
-	"gregor/internal/config/setting"
+	"gregor/internal/config"
+	"gregor/internal/protocol/topickey"
 	"gregor/log"
 	"gregor/log/batch"
 	"gregor/log/logdir"
@@ -42,9 +43,10 @@ func (r *Refiller) Follow(keeper *lostend.Keeper, supervisor *jobs.Supervisor) (
 	})
 	job := supervisor.Job(jobs.Spec{
 		Symptom: "partitions take no requests until their records are read from the bucket",
-		Fix:     "wait, and check the store; to give those records up, set " + setting.BackupEnable.Name + "=false on the topics",
-		Grace:   jobs.LocalGrace,
-		Stall:   jobs.LocalGrace,
+		Fix: "wait, and check the store; to give those records up, set " +
+			topickey.BackupEnable + "=false on the topics",
+		Grace: jobs.LocalGrace,
+		Stall: jobs.LocalGrace,
 	})
 	ctx, cancel := context.WithCancel(context.Background())
 	var running sync.WaitGroup
@@ -61,8 +63,8 @@ func (r *Refiller) Follow(keeper *lostend.Keeper, supervisor *jobs.Supervisor) (
 func (r *Refiller) needsNothing(e *elected) bool {
 	_, cancelled := e.Follower.Append(nil)
 	conf := e.Topic.Config()
-	return cancelled != nil || !setting.BackupEnable.Of(conf) ||
-		r.Backups.Load().Status().Scope == setting.ScopeTiered && !setting.RemoteStorageEnable.Of(conf)
+	return cancelled != nil || !conf.BackupEnable ||
+		r.Backups.Load().Status().Scope == config.ScopeTiered && !conf.RemoteStorageEnable
 }
 
 func (r *Refiller) waiting() []*elected {

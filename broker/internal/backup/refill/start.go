@@ -15,7 +15,7 @@ import (
 	"gregor/broker/internal/core/metatree"
 	"gregor/broker/internal/replication/lostend"
 	"gregor/broker/internal/replication/replica"
-	"gregor/internal/config/setting"
+	"gregor/internal/config"
 	"gregor/internal/config/systemtopic"
 	"gregor/internal/meta"
 	"gregor/log"
@@ -60,7 +60,7 @@ func (r *Refiller) AtStart(ctx context.Context, logs []logdir.Spec) error {
 
 func cannotFill(cause error) error {
 	return fmt.Errorf("logs are gone, and cannot be read from the bucket: %w; to begin them empty, add --set %s=false",
-		cause, setting.RemoteBackup.Name)
+		cause, config.RemoteBackup.Name())
 }
 
 // NotBackedUp returns those of the missing logs that the newest moment lacks. The settings cannot tell: the store may

@@ -10,7 +10,6 @@ import (
 	"gregor/broker/internal/backup"
 	"gregor/broker/internal/coordinator/txncoord/txn"
 	"gregor/broker/internal/tiered/owner"
-	"gregor/internal/config/setting"
 	"gregor/internal/config/systemtopic"
 	"gregor/internal/meta"
 	"gregor/log"
@@ -31,7 +30,7 @@ func (p *plan) findCleanStop(ctx context.Context) (err error) {
 	}
 	o := p.ownership // from before the takeover, if there was one
 	if o.ClusterID == "" {
-		o, err = owner.Inspect(ctx, p.store, setting.RemoteStore.Of(p.Settings))
+		o, err = owner.Inspect(ctx, p.store, p.Settings.RemoteStore)
 	}
 	// A restore that has taken the bucket over stores a backup before its cluster can start. So if the newest backup is
 	// still the old cluster's, that restore was interrupted.

@@ -14,7 +14,7 @@ import (
 	"gregor/broker/internal/core/controller"
 	"gregor/broker/internal/replication/replica"
 	"gregor/broker/internal/tiered/segments"
-	"gregor/internal/config/setting"
+	"gregor/internal/protocol/topickey"
 	"gregor/log"
 	"gregor/log/batch"
 	"gregor/log/logdir"
@@ -142,7 +142,7 @@ func (t *topic) storeForks() {
 	if t.keepsProducers() {
 		return
 	}
-	delete(t.config, setting.MirrorForks.Name)
+	delete(t.config, topickey.MirrorForks)
 	if !slices.ContainsFunc(t.partitions, func(part *partition) bool { return part.End > 0 }) {
 		return
 	}
@@ -150,7 +150,7 @@ func (t *topic) storeForks() {
 	for i, part := range t.partitions {
 		forks[i] = mirrorlog.Fork{Offset: part.End, LeaderEpoch: part.epoch}
 	}
-	t.config[setting.MirrorForks.Name] = forks.String()
+	t.config[topickey.MirrorForks] = forks.String()
 }
 
 // segmentRecords returns the records of each partition of __remote_log_metadata.

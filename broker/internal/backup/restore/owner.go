@@ -8,14 +8,13 @@ import (
 
 	"gregor/broker/internal/backup"
 	"gregor/broker/internal/tiered/owner"
-	"gregor/internal/config/setting"
 )
 
 // checkOwner refuses the bucket of a cluster that may still run, also if its backups fail or are turned off. ownID is
 // the cluster of an interrupted restore, or empty.
 func (p *plan) checkOwner(ctx context.Context, ownID string) (owner.Ownership, error) {
 	asked := time.Now()
-	o, err := owner.Inspect(ctx, p.store, setting.RemoteStore.Of(p.Settings))
+	o, err := owner.Inspect(ctx, p.store, p.Settings.RemoteStore)
 	if err != nil || p.Force || p.ReadOnly || ownID != "" && o.ClusterID == ownID {
 		return o, err
 	}

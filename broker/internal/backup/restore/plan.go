@@ -17,7 +17,6 @@ import (
 	"gregor/broker/internal/replication/replica"
 	"gregor/broker/internal/security/protection"
 	"gregor/broker/internal/tiered/layout"
-	"gregor/internal/config/setting"
 	"gregor/internal/config/systemtopic"
 	"gregor/internal/meta"
 	"gregor/internal/protocol/mirrorapi"
@@ -101,7 +100,7 @@ func (r *restorer) plan(ctx context.Context) (*plan, error) {
 	if errors.Is(err, backup.ErrNone) {
 		return nil, fmt.Errorf("%s has no backup; give the gregor.remote.url of the old cluster, which must have run "+
 			"with gregor.remote.backup=true; if it was lost before its first backup, empty that prefix to start anew",
-			setting.RemoteStore.Of(r.Settings))
+			r.Settings.RemoteStore)
 	}
 	if p.backup = b; err != nil {
 		return nil, err

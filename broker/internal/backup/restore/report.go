@@ -11,8 +11,8 @@ import (
 	"gregor/broker/internal/backup"
 	"gregor/broker/internal/core/prose"
 	"gregor/broker/internal/tiered/layout"
-	"gregor/internal/config/setting"
 	"gregor/internal/config/systemtopic"
+	"gregor/internal/protocol/topickey"
 )
 
 // maxListed is how many names a note has.
@@ -34,7 +34,7 @@ func listed(names []string) string {
 // describe says what is restored, and up to which moment.
 func (p *plan) describe() string {
 	var out strings.Builder
-	fmt.Fprintf(&out, "%s has a backup of cluster %s.\n", setting.RemoteStore.Of(p.Settings), prose.Quote(p.backup.ClusterID))
+	fmt.Fprintf(&out, "%s has a backup of cluster %s.\n", p.Settings.RemoteStore, prose.Quote(p.backup.ClusterID))
 	fmt.Fprintf(&out, "Topics, settings, users, ACLs, %s and the offsets of %s are as of %s.\n\n",
 		prose.Count(p.subjects, "schema subject"), prose.Count(len(p.groups), "group"), moment(p.backup.Time))
 	table := tabwriter.NewWriter(&out, 0, 0, 2, ' ', 0)
@@ -86,7 +86,7 @@ func (t *topic) describe(backedUp time.Time) string {
 	case t.continuous:
 		upTo = moment(backedUp)
 	case !t.tiered && backup.OptedOut(t.name, t.config):
-		upTo = "empty: " + setting.BackupEnable.Name + "=false"
+		upTo = "empty: " + topickey.BackupEnable + "=false"
 	case !t.tiered:
 		upTo = "empty: not tiered"
 	case len(ends) == 0:

@@ -16,7 +16,6 @@ import (
 	"gregor/broker/internal/tiered/objectstore"
 	"gregor/broker/internal/tiered/owner"
 	"gregor/internal/config"
-	"gregor/internal/config/setting"
 )
 
 // Options are the choices of a restore. The zero value is the most careful.
@@ -72,7 +71,7 @@ type restorer struct {
 // Run restores from the bucket that the settings name.
 func Run(ctx context.Context, c Config) error {
 	switch {
-	case !setting.Tiering.Of(c.Settings):
+	case !c.Settings.Tiering:
 		return errors.New("the settings name no bucket; give its URL, or a --config file with gregor.remote.url")
 	case c.Settings.ZooKeeper.Connect != "":
 		return errors.New("zookeeper.connect is set, and a restore writes only to the data directory; restore a single " +
@@ -89,7 +88,7 @@ func Run(ctx context.Context, c Config) error {
 	if c.Store != nil {
 		return run(ctx, c, c.Store)
 	}
-	store, err := bucket.Open(ctx, setting.RemoteStore.Of(c.Settings))
+	store, err := bucket.Open(ctx, c.Settings.RemoteStore)
 	if err != nil {
 		return err
 	}

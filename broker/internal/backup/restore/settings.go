@@ -6,7 +6,7 @@ import (
 	"strconv"
 
 	"gregor/broker/internal/backup"
-	"gregor/internal/config/setting"
+	"gregor/internal/config"
 	"gregor/internal/config/systemtopic"
 	"gregor/internal/meta"
 )
@@ -65,7 +65,7 @@ func (p *plan) inheritBackupSettings(newest backup.Tree) error {
 	if err := cmp.Or(err, errCurrent); err != nil {
 		return err
 	}
-	for _, name := range []string{setting.BackupRetention.Name, setting.BackupScope.Name} {
+	for _, name := range []string{config.BackupRetention.Name(), config.BackupScope.Name()} {
 		delete(keys, name)
 		if value, set := current[name]; set {
 			keys[name] = value
@@ -78,10 +78,10 @@ func (p *plan) inheritBackupSettings(newest backup.Tree) error {
 
 // keepPast does for the moments what keepRetention does for the records, unless the new settings name a retention.
 func (p *plan) keepPast() error {
-	name, old := setting.BackupRetention.Name, p.backup.RetentionMs
+	name, old := config.BackupRetention.Name(), p.backup.RetentionMs
 	keys, err := p.backup.Tree.Config(meta.DefaultBrokerConfigPath)
 	given := keys[name] != "" || p.Settings.Static().Values[name] != ""
-	if err != nil || given || old <= setting.BackupRetention.Of(p.Settings).Milliseconds() {
+	if err != nil || given || old <= config.BackupRetention.Of(p.Settings).Milliseconds() {
 		return err
 	}
 	keys[name] = strconv.FormatInt(old, 10)

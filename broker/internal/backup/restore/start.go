@@ -9,7 +9,6 @@ import (
 	"gregor/broker/internal/backup"
 	"gregor/broker/internal/tiered/objectstore"
 	"gregor/broker/internal/tiered/owner"
-	"gregor/internal/config/setting"
 	"gregor/internal/limits/backoff"
 )
 
@@ -40,7 +39,7 @@ func AtStart(ctx context.Context, c Config, store objectstore.Store) error {
 		}
 		c.Waiting(fmt.Errorf("cluster %s has not stopped cleanly, and counts as running until %s; if it cannot be, "+
 			"start with --restore-if-empty=force", alive.clusterID, moment(alive.until)))
-		if err := backoff.Sleep(ctx, min(ownerPoll, setting.BackupInterval.Of(c.Settings))); err != nil {
+		if err := backoff.Sleep(ctx, min(ownerPoll, c.Settings.BackupInterval)); err != nil {
 			return err
 		}
 	}

@@ -11,7 +11,6 @@ import (
 	"gregor/broker/internal/replication/liveness"
 	"gregor/broker/internal/replication/replica"
 	"gregor/internal/config"
-	"gregor/internal/config/setting"
 	"gregor/internal/config/systemtopic"
 	"gregor/internal/invariants"
 	"gregor/internal/meta"
@@ -153,7 +152,7 @@ func (t *term) conditions(
 	brokers map[int32]election.Status, name string, topic *config.Topic, offline []int32,
 ) election.Conditions {
 	topic = systemtopic.Protected(t.settings(), name).Restrict(topic)
-	if setting.RemoteStorageEnable.Of(topic) {
+	if topic.RemoteStorageEnable {
 		offline = slices.Concat(offline, t.withoutTieredLogs())
 	}
 	return election.Conditions{
@@ -167,7 +166,7 @@ func (t *term) conditions(
 // they would pass it on, and all that is only in the remote store would be deleted.
 func (t *term) withoutTieredLogs() (ids []int32) {
 	for _, b := range t.live.Load().Brokers {
-		if !slices.Contains(b.Node.Capabilities, setting.TieredLogsCapability) {
+		if !slices.Contains(b.Node.Capabilities, config.TieredLogsCapability) {
 			ids = append(ids, b.ID)
 		}
 	}

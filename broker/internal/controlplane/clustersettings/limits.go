@@ -6,7 +6,6 @@ import (
 	"time"
 
 	"gregor/internal/config"
-	"gregor/internal/config/setting"
 )
 
 // limits holds the values of retentionKeys. A negative number is no limit.
@@ -30,7 +29,7 @@ func limitsOf(s *config.Server) limits {
 		producersMs:     s.ProducerIDExpiration.Milliseconds(),
 		transactionsMs:  s.TransactionIDExpiration.Milliseconds(),
 		archiveMs:       s.Archive.Retention.Milliseconds(),
-		backupMs:        setting.BackupRetention.Of(s).Milliseconds(),
+		backupMs:        config.BackupRetention.Of(s).Milliseconds(),
 		diskPercent:     s.Disk.DeletePercent,
 		diskKeepMs:      s.Disk.DeleteKeepMs,
 		policy:          s.Defaults.CleanupPolicy,
@@ -64,10 +63,11 @@ func (l *limits) extend(v values) {
 
 // applyTo returns conf with the limits in place of shorter defaults. A topic's own keys are equal on all brokers.
 func (l *limits) applyTo(conf *config.Topic, overrides map[string]string) *config.Topic {
-	next := *conf
+	next, raised := *conf, false
 	raise := func(key string, value *int64, limit int64) {
-		if _, own := overrides[key]; !own {
+		if _, own := overrides[key]; !own && longer(*value, limit) != *value {
 			*value = longer(*value, limit)
+			raised = true
 		}
 	}
 	raise("retention.ms", &next.RetentionMs, l.retentionMs)
@@ -77,7 +77,7 @@ func (l *limits) applyTo(conf *config.Topic, overrides map[string]string) *confi
 	if _, own := overrides["cleanup.policy"]; !own {
 		next.CleanupPolicy = commonPolicy(next.CleanupPolicy, l.policy)
 	}
-	if next == *conf {
+	if !raised && next.CleanupPolicy == conf.CleanupPolicy {
 		return conf
 	}
 	return new(next)

@@ -8,7 +8,6 @@ import (
 	"sync"
 
 	"gregor/internal/config"
-	"gregor/internal/config/setting"
 	"gregor/internal/problem"
 )
 
@@ -82,8 +81,8 @@ func givenValues(s *config.Server) values {
 		_, named := static[key]
 		return !named
 	})
-	if backup := setting.RemoteBackup; backup.Of(s) || static[backup.Name] != "" {
-		given[backup.Name] = fmt.Sprint(backup.Of(s))
+	if backup := &config.RemoteBackup; backup.Of(s) || static[backup.Name()] != "" {
+		given[backup.Name()] = fmt.Sprint(backup.Of(s))
 	}
 	return given
 }
@@ -91,11 +90,11 @@ func givenValues(s *config.Server) values {
 // keepsMore reports whether the earlier value of a key keeps something that the settings do not.
 func keepsMore(s *config.Server, key, value string) bool {
 	switch {
-	case key == setting.RemoteBackup.Name:
+	case key == config.RemoteBackup.Name():
 		return value == "true"
 	case key == diskKeepMs && s.Disk.DeletePercent == 0, key == archiveMs && s.Archive.Retention < 0:
 		return false
-	case key == backupMs && !setting.RemoteBackup.Of(s) && s.Static().Values[setting.RemoteBackup.Name] != "":
+	case key == backupMs && !config.RemoteBackup.Of(s) && s.Static().Values[config.RemoteBackup.Name()] != "":
 		return false
 	}
 	extended := limitsOf(s)
@@ -118,9 +117,9 @@ func missingProblems(broker int32, missing values) (all []problem.Problem) {
 				broker, key, missing[key]),
 			Fix: check + "set the key again, to that value or another",
 		}
-		if key == setting.RemoteBackup.Name {
+		if key == config.RemoteBackup.Name() {
 			p.Cause = fmt.Sprintf("broker %d had a backup, which its settings lack, so it backs up nothing", broker)
-			p.Fix = fmt.Sprintf("%sset %s again, or %s=false to end the backup", check, setting.RemoteURL.Name, key)
+			p.Fix = fmt.Sprintf("%sset %s again, or %s=false to end the backup", check, config.RemoteURL.Name(), key)
 		}
 		all = append(all, p)
 	}

@@ -4,7 +4,6 @@ import (
 	"time"
 
 	"gregor/internal/config"
-	"gregor/internal/config/setting"
 )
 
 // retention is the result of a comparison for the code that deletes.
@@ -72,7 +71,7 @@ func (c *Comparer) KeepsTransactionalID(updatedMs int64) bool {
 
 // BackupRetention returns the longest gregor.backup.retention.ms.
 func (c *Comparer) BackupRetention() time.Duration {
-	return max(setting.BackupRetention.Of(c.settings()), setting.Milliseconds(c.current().longest.backupMs))
+	return max(config.BackupRetention.Of(c.settings()), config.Milliseconds(c.current().longest.backupMs))
 }
 
 // BackupTime returns the time by which moments expire under BackupRetention.
@@ -97,5 +96,5 @@ func (c *Comparer) delayed(expires bool, ms int64) time.Time {
 	if !expires || ms > now.UnixMilli() {
 		return time.UnixMilli(0)
 	}
-	return now.Add(-setting.Milliseconds(ms))
+	return now.Add(-config.Milliseconds(ms))
 }

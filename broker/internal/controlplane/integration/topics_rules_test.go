@@ -14,7 +14,7 @@ import (
 	"gregor/broker/internal/core/metanode"
 	"gregor/broker/internal/testkit/brokertest"
 	"gregor/broker/internal/testkit/kafkatest"
-	"gregor/internal/config/setting"
+	"gregor/internal/config"
 	"gregor/internal/meta"
 	"gregor/internal/problem"
 	"gregor/internal/protocol"
@@ -139,14 +139,14 @@ func tryChecks(t testing.TB, s settingPaths) {
 func tryCapabilities(t testing.TB, s settingPaths, lacking, state string) {
 	const all, older = "create alter link", "broker 7 runs Apache Kafka or an older gregor"
 	for _, row := range []struct{ capability, keys, paths, refusal string }{
-		{setting.DeliveryCapability, "gregor.deliver.to target gregor.deliver.after.ms 1", all, "would not deliver"},
-		{setting.RegistryCapability, validationKey + " true", all, "off on broker 7"},
-		{setting.StrategiesCapability, "gregor.key.subject.name.strategy RecordNameStrategy", all, older},
-		{setting.StrategiesCapability, "gregor.value.subject.name.strategy RecordNameStrategy", all, older},
-		{setting.BackupCapability, "gregor.backup.enable false", all, older},
-		{setting.RetentionGroupsCapability, "gregor.retention.groups workers", all, "would delete unfinished records"},
-		{setting.TieredCapability, tieredKey + " true", "create alter", "broker 7 cannot hold the tiered topic"},
-		{setting.TieredMirrorCapability, tieredKey + " true", "alter-mirror link", "broker 7 cannot hold a tiered mirror"},
+		{config.DeliveryCapability, "gregor.deliver.to target gregor.deliver.after.ms 1", all, "would not deliver"},
+		{config.RegistryCapability, validationKey + " true", all, "off on broker 7"},
+		{config.StrategiesCapability, "gregor.key.subject.name.strategy RecordNameStrategy", all, older},
+		{config.StrategiesCapability, "gregor.value.subject.name.strategy RecordNameStrategy", all, older},
+		{config.BackupCapability, "gregor.backup.enable false", all, older},
+		{config.RetentionGroupsCapability, "gregor.retention.groups workers", all, "would delete unfinished records"},
+		{config.TieredCapability, tieredKey + " true", "create alter", "broker 7 cannot hold the tiered topic"},
+		{config.TieredMirrorCapability, tieredKey + " true", "alter-mirror link", "broker 7 cannot hold a tiered mirror"},
 	} {
 		keys, want := strings.Fields(row.keys), ""
 		if row.capability == lacking {

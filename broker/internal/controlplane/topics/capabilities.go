@@ -8,23 +8,22 @@ import (
 	"gregor/broker/internal/core/metanode"
 	"gregor/broker/internal/replication/replica"
 	"gregor/internal/config"
-	"gregor/internal/config/setting"
 )
 
 // Capabilities returns those of a broker with these settings.
 func Capabilities(settings *config.Server) []string {
-	all := []string{setting.DeliveryCapability, setting.TieredLogsCapability}
-	for _, key := range setting.AllTopicKeys() {
+	all := []string{config.DeliveryCapability, config.TieredLogsCapability}
+	for _, key := range config.AllTopicKeys() {
 		if capability := key.OlderBrokers.Capability; capability != "" && !slices.Contains(all, capability) {
 			all = append(all, capability)
 		}
 	}
 	slices.Sort(all)
 	if settings.Registry.Address != "" {
-		all = append(all, setting.RegistryCapability)
+		all = append(all, config.RegistryCapability)
 	}
-	if setting.Tiering.Of(settings) {
-		all = append(all, setting.TieredCapability, setting.TieredMirrorCapability)
+	if settings.Tiering {
+		all = append(all, config.TieredCapability, config.TieredMirrorCapability)
 	}
 	return all
 }

@@ -12,7 +12,7 @@ import (
 	"gregor/broker/internal/core/controller"
 	"gregor/broker/internal/core/kafkaerr"
 	"gregor/broker/internal/replication/replica"
-	"gregor/internal/config/setting"
+	"gregor/internal/config"
 	"gregor/internal/meta"
 )
 
@@ -30,7 +30,7 @@ func (a *Admin) create(
 	names := make([]string, len(topics))
 	for i := range topics {
 		names[i] = topics[i].Name
-		if setting.DevMode.Of(a.settings()) {
+		if config.DevMode.Of(a.settings()) {
 			topics[i].Replication = min(topics[i].Replication, 1)
 		}
 	}
@@ -88,7 +88,7 @@ func (a *Admin) grow(
 	if err := a.protected(name).CheckGrow(); err != nil {
 		return err
 	}
-	if setting.RemoteStorageEnable.Of(t.Config()) && a.settings().InCluster() {
+	if t.Config().RemoteStorageEnable && a.settings().InCluster() {
 		if err := a.checkClusterTiers(ctx, name); err != nil {
 			return err
 		}

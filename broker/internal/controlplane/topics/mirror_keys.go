@@ -5,7 +5,7 @@ import (
 	"slices"
 	"strings"
 
-	"gregor/internal/config/setting"
+	"gregor/internal/config"
 	"gregor/internal/protocol/topickey"
 )
 
@@ -16,9 +16,9 @@ const mirrorStateParts = 5
 
 // MirroredKeys returns the keys whose effective values a mirror topic takes, even if they are defaults of the source.
 func MirroredKeys() (names []string) {
-	for _, key := range setting.AllTopicKeys() {
-		if key.Mirror == setting.AlwaysCopied {
-			names = append(names, key.Name)
+	for _, key := range config.AllTopicKeys() {
+		if key.Mirror == config.AlwaysCopied {
+			names = append(names, key.Name())
 		}
 	}
 	return names

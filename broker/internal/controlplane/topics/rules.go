@@ -9,7 +9,6 @@ import (
 	"gregor/broker/internal/core/api"
 	"gregor/broker/internal/core/kafkaerr"
 	"gregor/internal/config"
-	"gregor/internal/config/setting"
 )
 
 // This file has the one list of rules for a topic's settings, which creation, change and mirror links all pass.
@@ -38,6 +37,9 @@ type change struct {
 
 // rule is a condition for a change. It has a check, a capability, or both.
 type rule struct {
+	// name is how the declarations of keys ask for the rule. It is empty if the rule is for all keys, or made from one.
+	name config.Rule
+
 	check func(*Admin, *change) error
 
 	// capability is what every member of the cluster must have, running or not, if needed returns true.
@@ -49,18 +51,21 @@ type rule struct {
 // rules returns the rules in the order in which they are tried.
 func rules() []rule {
 	return slices.Concat([]rule{
-		{check: (*Admin).checkArchive},
+		{name: config.ArchiveRule, check: (*Admin).checkArchive},
 		{check: (*Admin).checkProtection},
-		{check: (*Admin).checkDelivery, capability: setting.DeliveryCapability, needed: setsRoute, refusal: cannotDeliver},
 		{
-			check:      (*Admin).checkSchemaSettings,
-			capability: setting.RegistryCapability, needed: startsValidation, refusal: cannotValidate,
+			name: config.DeliveryRule, check: (*Admin).checkDelivery,
+			capability: config.DeliveryCapability, needed: setsRoute, refusal: cannotDeliver,
+		},
+		{
+			name: config.SchemaRule, check: (*Admin).checkSchemaSettings,
+			capability: config.RegistryCapability, needed: startsValidation, refusal: cannotValidate,
 		},
 	}, declaredRules(), []rule{
-		{check: (*Admin).checkTiering},
-		{capability: setting.TieredCapability, needed: startsTieredTopic, refusal: cannotTierTopic},
-		{capability: setting.TieredMirrorCapability, needed: startsTieredMirror, refusal: cannotTierMirror},
-		{check: (*Admin).checkFormat},
+		{name: config.TieringRule, check: (*Admin).checkTiering},
+		{capability: config.TieredCapability, needed: startsTieredTopic, refusal: cannotTierTopic},
+		{capability: config.TieredMirrorCapability, needed: startsTieredMirror, refusal: cannotTierMirror},
+		{name: config.FormatRule, check: (*Admin).checkFormat},
 	})
 }
 
@@ -88,15 +93,15 @@ func (a *Admin) checkChange(ctx context.Context, c *change) error {
 
 // declaredRules returns a rule for each key whose declaration names a capability.
 func declaredRules() (all []rule) {
-	for _, key := range setting.AllTopicKeys() {
+	for _, key := range config.AllTopicKeys() {
 		if key.OlderBrokers.Capability != "" {
-			all = append(all, declaredRule(key.Name, key.OlderBrokers))
+			all = append(all, declaredRule(key.Name(), key.OlderBrokers))
 		}
 	}
 	return all
 }
 
-func declaredRule(key string, older setting.OlderBrokers) rule {
+func declaredRule(key string, older config.OlderBrokers) rule {
 	return rule{
 		capability: older.Capability,
 		needed: func(c *change) bool {

@@ -6,7 +6,6 @@ import (
 
 	"gregor/broker/internal/replication/replica"
 	"gregor/internal/config"
-	"gregor/internal/config/setting"
 	"gregor/internal/config/systemtopic"
 	"gregor/internal/problem"
 )
@@ -51,7 +50,7 @@ func cannotValidate(_ *change, broker int32) error {
 // prevent that, because a broker can restart with other settings. Tiered storage has its own check for a missing store,
 // and this release has all other capabilities.
 func (a *Admin) ValidationProblems() []problem.Problem {
-	if slices.Contains(Capabilities(a.settings()), setting.RegistryCapability) {
+	if slices.Contains(Capabilities(a.settings()), config.RegistryCapability) {
 		return nil
 	}
 	var names []string

@@ -8,7 +8,6 @@ import (
 
 	"gregor/broker/internal/core/kafkaerr"
 	"gregor/internal/config"
-	"gregor/internal/config/setting"
 	"gregor/internal/config/systemtopic"
 	"gregor/internal/meta"
 )
@@ -16,7 +15,7 @@ import (
 // This file has the rules for requests that configure tiered storage. Those that Kafka has too use its messages.
 
 func startsTiering(c *change) bool {
-	return setting.RemoteStorageEnable.Of(c.next) && !setting.RemoteStorageEnable.Of(c.previous)
+	return c.next.RemoteStorageEnable && !c.previous.RemoteStorageEnable
 }
 
 func startsTieredTopic(c *change) bool { return startsTiering(c) && !startsTieredMirror(c) }
@@ -31,19 +30,19 @@ func (a *Admin) checkTiering(c *change) error {
 		return a.checkCopiedTiering(c)
 	}
 	name, next := c.topic, c.next
-	wasTiered, isTiered := setting.RemoteStorageEnable.Of(c.previous), setting.RemoteStorageEnable.Of(next)
+	wasTiered, isTiered := c.previous.RemoteStorageEnable, next.RemoteStorageEnable
 	switch {
 	case wasTiered && !isTiered && next.Mirror != "":
 		return invalidConfig("topic %s is a mirror, and would not copy again what it has in the store: turn tiering "+
 			"off after gregor mirror promote", name)
-	case wasTiered && !isTiered && !setting.RemoteDeleteOnDisable.Of(next):
+	case wasTiered && !isTiered && !next.RemoteDeleteOnDisable:
 		return invalidConfig("It is invalid to disable remote storage without deleting remote data. If you want to " +
 			"keep the remote data and turn to read only, please set `remote.storage.enable=true," +
 			"remote.log.copy.disable=true`. If you want to disable remote storage and delete all remote data, " +
 			"please set `remote.storage.enable=false,remote.log.delete.on.disable=true`.")
 	case !isTiered:
 		return nil
-	case !wasTiered && !setting.Tiering.Of(a.settings()):
+	case !wasTiered && !a.settings().Tiering:
 		return invalidConfig("Tiered Storage functionality is disabled in the broker. " +
 			"Topic cannot be configured with remote log storage.")
 	}
@@ -56,9 +55,9 @@ func (a *Admin) checkTiering(c *change) error {
 // checkCopiedTiering does not check the local retention, which may be the user's and must not hold up the source's.
 func (a *Admin) checkCopiedTiering(c *change) error {
 	switch why := whyNotTiered(c.topic, c.next); {
-	case setting.RemoteStorageEnable.Of(c.next) && why != "":
+	case c.next.RemoteStorageEnable && why != "":
 		return invalidConfig("the topic cannot be tiered, because %s", why)
-	case startsTiering(c) && !setting.Tiering.Of(a.settings()):
+	case startsTiering(c) && !a.settings().Tiering:
 		return invalidConfig("this cluster has no remote store, so all records stay on its disks: set gregor.remote.url")
 	}
 	return nil
@@ -87,8 +86,8 @@ func checkLocalRetention(c *config.Topic) error {
 		unit              string
 		total, local, lag int64
 	}{
-		{"bytes", c.RetentionBytes, c.LocalRetentionBytes, setting.RemoteCopyLagBytes.Of(c)},
-		{"ms", c.RetentionMs, c.LocalRetentionMs, setting.RemoteCopyLagMs.Of(c)},
+		{"bytes", c.RetentionBytes, c.LocalRetentionBytes, c.RemoteCopyLagBytes},
+		{"ms", c.RetentionMs, c.LocalRetentionMs, c.RemoteCopyLagMs},
 	} {
 		const invalid = "Invalid value %d for configuration %s: Value must not be "
 		total, local := "retention."+limit.unit, "local.retention."+limit.unit
@@ -100,7 +99,7 @@ func checkLocalRetention(c *config.Topic) error {
 		case limit.local >= 0 && limit.lag > limit.local:
 			return invalidConfig(invalid+"more than %s property value: %d",
 				limit.lag, "remote.copy.lag."+limit.unit, local, limit.local)
-		case setting.RemoteCopyDisable.Of(c) && limit.local != limit.total:
+		case c.RemoteCopyDisable && limit.local != limit.total:
 			return invalidConfig("When `remote.log.copy.disable` is set to true, the `%s` and `%s` must be set to "+
 				"the identical value because there will be no more logs copied to the remote storage.", local, total)
 		}
@@ -109,7 +108,7 @@ func checkLocalRetention(c *config.Topic) error {
 }
 
 func (a *Admin) checkClusterTiers(ctx context.Context, topic string) error {
-	id, found, err := a.findBrokerWithout(ctx, setting.TieredCapability, topic)
+	id, found, err := a.findBrokerWithout(ctx, config.TieredCapability, topic)
 	if found {
 		return cannotTier(kerr.InvalidConfig, id, topic)
 	}
@@ -121,7 +120,7 @@ func (a *Admin) checkTieredMoves(ctx context.Context, moves []meta.Reassignment)
 	var live map[int32]meta.BrokerNode
 	for _, move := range moves {
 		t := a.catalog.ByName(move.Topic)
-		if t == nil || !setting.RemoteStorageEnable.Of(t.Config()) || t.Partition(move.Partition) == nil {
+		if t == nil || !t.Config().RemoteStorageEnable || t.Partition(move.Partition) == nil {
 			continue
 		}
 		if live == nil {
@@ -132,7 +131,7 @@ func (a *Admin) checkTieredMoves(ctx context.Context, moves []meta.Reassignment)
 		current := t.Partition(move.Partition).Leadership().Replicas
 		for _, id := range move.Replicas {
 			node, isLive := live[id]
-			if isLive && !slices.Contains(current, id) && !slices.Contains(node.Capabilities, setting.TieredCapability) {
+			if isLive && !slices.Contains(current, id) && !slices.Contains(node.Capabilities, config.TieredCapability) {
 				return cannotTier(kerr.InvalidReplicaAssignment, id, t.Name)
 			}
 		}

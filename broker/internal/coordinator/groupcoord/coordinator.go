@@ -12,7 +12,6 @@ import (
 	"gregor/broker/internal/core/relay"
 	"gregor/broker/internal/replication/replica"
 	"gregor/internal/config"
-	"gregor/internal/config/setting"
 	"gregor/internal/config/systemtopic"
 	"gregor/internal/meta"
 )
@@ -61,7 +60,7 @@ func New(conf Config) *Coordinator {
 		resolvers: make(chan struct{}, maxResolvers),
 	}
 	c.Runtime = coordinator.New(conf.Config, coordinator.Definition(systemtopic.Offsets, conf.Settings), c.newShard)
-	if setting.DevMode.Of(conf.Settings) {
+	if config.DevMode.Of(conf.Settings) {
 		c.presence = newPresenceTracker(c.After)
 	}
 	return c

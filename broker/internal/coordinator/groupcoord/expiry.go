@@ -93,7 +93,7 @@ func (m *machine) topicWaits(topic string) (waits, known bool) {
 		return false, len(m.shard.Partition.Topic.Announced()) > 0 && !catalog.MayLackTopics()
 	}
 	conf := t.Config()
-	return slices.Contains(conf.RetentionGroups(), m.ID()), !t.CleanupHeld(conf)
+	return slices.Contains(conf.RetentionGroups, m.ID()), !t.CleanupHeld(conf)
 }
 
 // Expiry is the end of an offset's retention.

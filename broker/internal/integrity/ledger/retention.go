@@ -17,7 +17,6 @@ import (
 	"gregor/internal/meta"
 	"gregor/internal/problem"
 	"gregor/internal/problem/advice"
-	"gregor/internal/protocol/topickey"
 )
 
 const retentionFile = "gregor-retention.ledger"
@@ -99,15 +98,18 @@ func (r *Retention) NoteStatic(keys map[string]string) {
 // cleanupKeys returns the keys of a topic or broker that decide which records are deleted.
 func cleanupKeys(keys map[string]string) map[string]string {
 	kept := maps.Clone(keys)
-	maps.DeleteFunc(kept, func(key, _ string) bool {
-		switch key {
-		case "cleanup.policy", "log.cleanup.policy", topickey.Archive, "remote.storage.enable",
-			"remote.log.delete.on.disable":
-			return false
-		}
-		return !strings.Contains(key, "retention.") && !strings.HasSuffix(key, "min.compaction.lag.ms")
-	})
+	maps.DeleteFunc(kept, func(key, _ string) bool { return !decidesCleanup(key) })
 	return kept
+}
+
+func decidesCleanup(name string) bool {
+	for _, key := range config.AllTopicKeys() {
+		if key.Name() == name || key.Inherits(name) {
+			return key.Cleanup.Decides == config.Yes
+		}
+	}
+	// The broker's other keys have no such declaration, nor have those of another release.
+	return strings.Contains(name, "retention.") || strings.HasSuffix(name, "min.compaction.lag.ms")
 }
 
 // Observe implements controller.Config.ObserveConfig. It reads the metadata only if cleanup settings have changed.

@@ -10,7 +10,6 @@ import (
 	"gregor/broker/internal/mirror/link"
 	"gregor/broker/internal/mirror/remote"
 	"gregor/broker/internal/mirror/rules"
-	"gregor/internal/config/setting"
 	"gregor/internal/config/systemtopic"
 	"gregor/internal/protocol/mirrorapi"
 	"gregor/internal/protocol/topickey"
@@ -19,11 +18,11 @@ import (
 
 // readHistories returns what the source tells of the topics' own mirrors. A topic that it does not describe is left out.
 func readHistories(ctx context.Context, source *remote.Client, names []string) (map[string]link.History, error) {
-	settings, err := source.Settings(ctx, names, []string{topickey.Mirror, setting.MirrorForks.Name})
+	settings, err := source.Settings(ctx, names, []string{topickey.Mirror, topickey.MirrorForks})
 	histories := make(map[string]link.History, len(settings))
 	for name, s := range settings {
 		if s.Err == nil {
-			histories[name] = link.History{Mirror: s.Values[topickey.Mirror] != "", Forks: s.Values[setting.MirrorForks.Name]}
+			histories[name] = link.History{Mirror: s.Values[topickey.Mirror] != "", Forks: s.Values[topickey.MirrorForks]}
 		}
 	}
 	return histories, err

@@ -33,7 +33,7 @@ func (r *round) placeGroups() groupPlaces {
 	for _, t := range r.topics() {
 		moved := t.State == mirrorapi.Stopping || t.State == mirrorapi.Promoted
 		places.anyMoved = places.anyMoved || moved
-		for _, id := range slices.Concat(readers[t.name], t.local.Config().RetentionGroups()) {
+		for _, id := range slices.Concat(readers[t.name], t.local.Config().RetentionGroups) {
 			if moved {
 				places.moved[id] = true
 			} else if t.State == mirrorapi.Mirroring {
@@ -47,7 +47,7 @@ func (r *round) placeGroups() groupPlaces {
 func (r *round) residentGroups() map[string]bool {
 	resident := map[string]bool{}
 	for _, t := range r.Catalog.Unsorted() {
-		for _, id := range t.Config().RetentionGroups() {
+		for _, id := range t.Config().RetentionGroups {
 			if _, ours := r.topic(t.Name); !ours && linkOf(t) == "" {
 				resident[id] = true
 			}

@@ -19,7 +19,7 @@ import (
 func (r *round) checkHiddenGroups(ctx context.Context, topics []topic) error {
 	unseen := map[string]bool{}
 	for _, t := range topics {
-		for _, id := range t.local.Config().RetentionGroups() {
+		for _, id := range t.local.Config().RetentionGroups {
 			if _, seen := r.readers[id]; !seen && r.definition.matchGroup(id) && !strings.HasPrefix(id, protocol.ReplayGroupPrefix) {
 				unseen[id] = true
 			}

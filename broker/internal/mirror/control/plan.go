@@ -13,8 +13,8 @@ import (
 	"gregor/broker/internal/core/controller"
 	"gregor/broker/internal/mirror/link"
 	"gregor/broker/internal/mirror/remote"
-	"gregor/broker/internal/mirror/rules"
 	"gregor/broker/internal/security/acl"
+	"gregor/internal/config"
 	"gregor/internal/login/lockout"
 	"gregor/internal/protocol/mirrorapi"
 	"gregor/internal/protocol/topickey"
@@ -217,7 +217,7 @@ func (p *plan) checkTopics(ctx context.Context) error {
 			return fmt.Errorf("topic %s is still a mirror at the source, so neither side would take writes; promote it "+
 				"there first", name)
 		}
-		if settings[name].Values[rules.TieringKey] == "true" {
+		if settings[name].Values[config.TieringKey] == "true" {
 			p.tiered[name] = p.added[name]
 		}
 		if dropsTombstonesEarly(settings[name].Values) {

@@ -12,8 +12,8 @@ import (
 	"gregor/broker/internal/core/peers"
 	"gregor/broker/internal/mirror/remote"
 	"gregor/internal/admin/inventory"
-	"gregor/internal/config/setting"
 	"gregor/internal/protocol"
+	"gregor/internal/protocol/topickey"
 )
 
 // copyReplays makes the copied records of queues mean here what they mean at the source; see protocol.Origin.
@@ -61,7 +61,7 @@ func (r *round) queueTopics(topics []topic) []topic {
 			r.moveTogether(letters, letters+protocol.ReplayTopicSuffix)
 			return false
 		}
-		return !shared[t.name] && len(conf.RetentionGroups()) == 0
+		return !shared[t.name] && len(conf.RetentionGroups) == 0
 	})
 }
 
@@ -79,7 +79,7 @@ func (r *round) replayOutputs() map[string][]string {
 		if t.local.Config().AcceptsDeadLetters {
 			outputs[t.name] = append(outputs[t.name], t.name)
 		}
-		for _, group := range t.local.Config().RetentionGroups() {
+		for _, group := range t.local.Config().RetentionGroups {
 			if queue, isReplay := strings.CutPrefix(group, protocol.ReplayGroupPrefix); isReplay {
 				jobs, _, _ := strings.Cut(queue, ":")
 				outputs[t.name] = append(outputs[t.name], jobs)
@@ -100,7 +100,7 @@ func (r *round) replayOutputs() map[string][]string {
 
 // knownIDs returns the ids that a topic has had elsewhere.
 func knownIDs(t topic, inherited protocol.Origins) protocol.Origins {
-	all := protocol.ParseOrigins(setting.MirrorOrigins.Of(t.local.Config()))
+	all := protocol.ParseOrigins(t.local.Config().MirrorOrigins)
 	for _, o := range append(inherited, protocol.Origin{ID: controller.FormatID(t.SourceID)}) {
 		if _, err := controller.ParseID(o.ID); err == nil && !all.Has(o.ID) {
 			all = append(all, protocol.Origin{ID: o.ID})
@@ -124,7 +124,7 @@ func writersBelow(inherited protocol.Origins, lettersAtSource [16]byte, end int6
 
 func (r *round) storeOrigins(ctx context.Context, topics []topic, origins map[string]string) error {
 	changed := slices.DeleteFunc(slices.Clone(topics), func(t topic) bool {
-		return origins[t.name] == "" || origins[t.name] == setting.MirrorOrigins.Of(t.local.Config())
+		return origins[t.name] == "" || origins[t.name] == t.local.Config().MirrorOrigins
 	})
 	if len(changed) == 0 {
 		return nil
@@ -132,7 +132,7 @@ func (r *round) storeOrigins(ctx context.Context, topics []topic, origins map[st
 	return r.change(ctx, func(ctx context.Context) error {
 		changed = slices.DeleteFunc(changed, func(t topic) bool { return !r.unchanged(t) })
 		return r.wrote(r.Topics.ConfigureMirrors(ctx, namesOf(changed), func(name string, keys map[string]string) {
-			keys[setting.MirrorOrigins.Name] = origins[name]
+			keys[topickey.MirrorOrigins] = origins[name]
 		}))
 	})
 }

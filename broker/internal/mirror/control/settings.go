@@ -11,7 +11,7 @@ import (
 	"gregor/broker/internal/mirror/remote"
 	"gregor/broker/internal/mirror/rules"
 	"gregor/internal/admin/inventory"
-	"gregor/internal/config/setting"
+	"gregor/internal/config"
 	"gregor/internal/config/systemtopic"
 )
 
@@ -76,7 +76,7 @@ func (c *comparison) compareSettings(ctx context.Context) error {
 	for name, s := range settings {
 		for key := range s.Own {
 			chosen := c.definition.includesSetting(key) || c.definition.excludesSetting(key)
-			if setting.MirroringOf(key) == setting.CopiedOnRequest && !chosen && systemtopic.Named(name) == nil {
+			if config.MirroringOf(key) == config.CopiedOnRequest && !chosen && systemtopic.Named(name) == nil {
 				c.lacks(inventory.Gap{
 					Level: inventory.Notice, Name: key, What: "these topic settings describe the source's machines, and are not copied",
 					Fix: "to copy one, name it in --include-settings",

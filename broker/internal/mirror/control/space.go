@@ -8,7 +8,6 @@ import (
 	"slices"
 
 	"gregor/broker/internal/core/prose"
-	"gregor/internal/config/setting"
 	"gregor/internal/protocol/mirrorapi"
 )
 
@@ -59,7 +58,7 @@ func (p *plan) checkSpace(ctx context.Context) error {
 // source's local retention, and needs a segment more while it is copied.
 func (p *plan) localBytes(name string, total, onSourceDisk int64) int64 {
 	conf, err := p.manager.Settings().Topic(p.keys[name])
-	if err != nil || !setting.RemoteStorageEnable.Of(&conf) || setting.RemoteCopyDisable.Of(&conf) {
+	if err != nil || !conf.RemoteStorageEnable || conf.RemoteCopyDisable {
 		return total
 	}
 	return min(total, onSourceDisk+int64(conf.SegmentBytes)*int64(len(p.added[name].Leaders)))

@@ -11,7 +11,6 @@ import (
 	"gregor/broker/internal/mirror/link"
 	"gregor/broker/internal/mirror/rules"
 	"gregor/broker/internal/replication/replica"
-	"gregor/internal/config/setting"
 	"gregor/internal/invariants"
 	"gregor/internal/protocol/mirrorapi"
 	"gregor/internal/protocol/topickey"
@@ -110,7 +109,7 @@ func (w *worker) move(ctx context.Context, topics []topic, to mirrorapi.State) e
 			next.Committed = moving[name].committed
 			next.Store(keys)
 			if to == mirrorapi.Promoted && state.StoresForks {
-				keys[setting.MirrorForks.Name] = moving[name].forks.String()
+				keys[topickey.MirrorForks] = moving[name].forks.String()
 			}
 			if invariants.Enabled {
 				moving[name].assertMoved(to, keys)

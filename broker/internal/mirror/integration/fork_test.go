@@ -11,8 +11,8 @@ import (
 	"gregor/broker/internal/mirror/link"
 	"gregor/broker/internal/testkit/brokertest"
 	"gregor/broker/internal/testkit/kafkatest"
-	"gregor/internal/config/setting"
 	"gregor/internal/protocol/mirrorapi"
+	"gregor/internal/protocol/topickey"
 	"gregor/internal/testkit/waittest"
 	"gregor/log/batch"
 )
@@ -62,11 +62,11 @@ func TestEachMirrorInAChainForgetsProducersWithoutAMarker(t *testing.T) {
 			mirror.failOver()
 			mirror.must(mirrorapi.Delete, named())
 			const topic = kmsg.ConfigResourceTypeTopic
-			wantText(t, mirror.AlterConfigs(topic, "t", false, setting.MirrorForks.Name, "0@0"), "leave it out")
+			wantText(t, mirror.AlterConfigs(topic, "t", false, topickey.MirrorForks, "0@0"), "leave it out")
 			mirror.AlterConfigs(topic, "t", false, "retention.ms", "-1")
 			described := kafkatest.Do[*kmsg.DescribeConfigsResponse](mirror.Client, 4, kafkatest.DescribeConfigsRequest(topic, "t"))
 			for _, entry := range described.Resources[0].Configs {
-				if entry.Name == setting.MirrorForks.Name || entry.Name == "retention.ms" && *entry.Value != "-1" {
+				if entry.Name == topickey.MirrorForks || entry.Name == "retention.ms" && *entry.Value != "-1" {
 					t.Errorf("the topic shows %s=%s", entry.Name, *entry.Value)
 				}
 			}
@@ -79,7 +79,7 @@ func TestEachMirrorInAChainForgetsProducersWithoutAMarker(t *testing.T) {
 			}
 			source = mirror
 		}
-		source.IncrementalAlter(kmsg.ConfigResourceTypeTopic, "t", false, kafkatest.Set(setting.MirrorForks.Name, ""))
+		source.IncrementalAlter(kmsg.ConfigResourceTypeTopic, "t", false, kafkatest.Set(topickey.MirrorForks, ""))
 		if keys := source.broker.Topic("t").Overrides(); len(keys) != 1 {
 			t.Errorf("before a downgrade, the topic has %v", keys)
 		}
@@ -95,7 +95,7 @@ func TestAStopWritesTheMarkerForAnOlderBroker(t *testing.T) {
 		mirror.broker.Change(brokertest.UnreachableBroker(brokertest.Neighbour))
 		mirror.failOver()
 		mirror.awaitEnd("t", 4)
-		if forks, set := mirror.broker.Topic("t").Overrides()[setting.MirrorForks.Name]; set {
+		if forks, set := mirror.broker.Topic("t").Overrides()[topickey.MirrorForks]; set {
 			t.Errorf("the older broker would not accept the forks %q", forks)
 		}
 	})

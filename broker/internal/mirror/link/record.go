@@ -31,7 +31,7 @@ type Record struct {
 // History says which records of the source's topic came from a third cluster, or from this one.
 type History struct {
 	Mirror bool   `json:"mirror,omitempty"` // all of them
-	Forks  string `json:"forks,omitempty"`  // those below its setting.MirrorForks
+	Forks  string `json:"forks,omitempty"`  // those below its topickey.MirrorForks
 }
 
 // Stop is how the copy of a topic has ended.

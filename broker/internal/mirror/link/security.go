@@ -15,7 +15,6 @@ import (
 	"gregor/broker/internal/core/peers"
 	"gregor/broker/internal/security/certexpiry"
 	"gregor/internal/config"
-	"gregor/internal/config/setting"
 	"gregor/internal/login/clientauth"
 	"gregor/internal/login/kerberos/initiator"
 	"gregor/internal/login/kerberos/krb5conf"
@@ -94,7 +93,7 @@ func (s *Source) newMechanism(settings mirrorapi.Source) (_ sasl.Mechanism, err 
 }
 
 func (s *Source) newBrokerIAM() (sasl.Mechanism, error) {
-	key := setting.MirrorAWSCredentials.Name
+	key := config.MirrorAWSCredentials.Name()
 	if s.brokerKeys == nil {
 		return nil, errors.New("this broker lends no AWS keys to links; start every broker with " + key +
 			", or remove awsBrokerCredentials from the source's file")

@@ -14,7 +14,7 @@ import (
 // Capability is what a broker that can lead mirror topics registers; see meta.BrokerNode.
 const Capability = "mirror"
 
-// ForksCapability is what a broker registers that obeys setting.MirrorForks and Topic.Committed.
+// ForksCapability is what a broker registers that obeys topickey.MirrorForks and Topic.Committed.
 const ForksCapability = "mirror-forks"
 
 // stopPrefix begins the part that has Topic.Committed. Its presence is Topic.StoresForks.
@@ -31,7 +31,7 @@ type Topic struct {
 	// Since is when the topic was created empty, in Unix milliseconds. It is 0 if the topic was adopted with its records.
 	Since int64
 
-	// StoresForks says that the stop ends with setting.MirrorForks, so that only transactions need markers.
+	// StoresForks says that the stop ends with topickey.MirrorForks, so that only transactions need markers.
 	StoresForks bool
 	// Committed has the open transactions that such a stop commits.
 	Committed Producers

@@ -14,7 +14,6 @@ import (
 	"gregor/broker/internal/records/delivery"
 	"gregor/broker/internal/records/delivery/deliverystate"
 	"gregor/broker/internal/replication/replica"
-	"gregor/internal/config/setting"
 	"gregor/internal/protocol"
 	"gregor/internal/protocol/placement"
 )
@@ -127,7 +126,7 @@ func (s *Stores) groupSettings(_ context.Context, req api.Request, _ struct{}) (
 func (s *Stores) origins(_ context.Context, req api.Request, _ struct{}) (map[string]protocol.Origins, error) {
 	all := map[string]protocol.Origins{}
 	for _, t := range s.Catalog.Unsorted() {
-		if text := setting.MirrorOrigins.Of(t.Config()); text != "" && mayDescribe(req, t) {
+		if text := t.Config().MirrorOrigins; text != "" && mayDescribe(req, t) {
 			all[t.Name] = protocol.ParseOrigins(text)
 		}
 	}

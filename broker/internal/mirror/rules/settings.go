@@ -9,23 +9,19 @@ import (
 
 	"gregor/broker/internal/controlplane/topics"
 	"gregor/internal/config"
-	"gregor/internal/config/setting"
 	"gregor/internal/protocol/topickey"
 	"gregor/log/batch"
 )
-
-// TieringKey is the key on which the other keys of tiered storage depend.
-const TieringKey = "remote.storage.enable"
 
 const maxValueBytes = 4096
 
 // mainKey returns the key without which a key means nothing. They are copied together or not at all.
 func mainKey(key string) string {
-	switch {
-	case topickey.IsDelivery(key):
+	switch declared := config.TopicKeyNamed(key); {
+	case declared != nil && declared.Depends.MainKey != config.NoMainKey:
+		return declared.Depends.MainKey
+	case declared == nil && topickey.IsDelivery(key): // of a newer release
 		return topickey.DeliverTo
-	case strings.HasPrefix(key, "local.retention."), strings.HasPrefix(key, "remote.copy.lag."):
-		return TieringKey
 	}
 	return key
 }
@@ -45,16 +41,16 @@ type Settings struct {
 // Copies reports whether the link wants a key.
 func (s Settings) Copies(key string) bool {
 	chosen := func(key string) bool {
-		return s.Includes(key) || (!s.Excludes(key) && setting.MirroringOf(key) != setting.CopiedOnRequest)
+		return s.Includes(key) || (!s.Excludes(key) && config.MirroringOf(key) != config.CopiedOnRequest)
 	}
-	return setting.MirroringOf(key) != setting.NeverCopied && chosen(key) && chosen(mainKey(key))
+	return config.MirroringOf(key) != config.NeverCopied && chosen(key) && chosen(mainKey(key))
 }
 
 // Apply returns the next keys of a topic, and why some of the source's are not among them.
 func (s Settings) Apply(local map[string]string) (next map[string]string, refused map[string]error, err error) {
 	refused = map[string]error{}
-	next = s.base(local, refused)
 	groups := s.optional(refused)
+	next = s.base(local, refused)
 	all := maps.Clone(next)
 	for _, group := range groups {
 		all = withCopied(all, group)
@@ -80,7 +76,21 @@ func (s Settings) Apply(local map[string]string) (next map[string]string, refuse
 		}
 		next = candidate
 	}
+	s.liftRetention(next, refused)
 	return next, refused, nil
+}
+
+// liftRetention makes a mirror keep all records if it was refused a key that holds records at the source.
+func (s Settings) liftRetention(keys map[string]string, refused map[string]error) {
+	isRefusedHold := func(k *config.TopicKey) bool { return k.Cleanup.Holds == config.Yes && refused[k.Name()] != nil }
+	if !slices.ContainsFunc(config.AllTopicKeys(), isRefusedHold) {
+		return
+	}
+	for _, limit := range []string{"retention.ms", "retention.bytes"} {
+		if s.Copies(limit) {
+			keys[limit] = "-1"
+		}
+	}
 }
 
 // baseWithoutGroups is base for a cluster that refuses gregor.retention.groups, as it does until its last broker is
@@ -106,9 +116,11 @@ func (s Settings) Leftovers(keys map[string]string) []string {
 // base returns the keys that users have set here, with the source's topics.MirroredKeys. Where one of those is missing
 // or refused, the mirror deletes nothing by it: a local default might delete what the source keeps.
 func (s Settings) base(local map[string]string, refused map[string]error) map[string]string {
-	const centuryMs = "3153600000000"
-	keys := map[string]string{
-		"retention.ms": "-1", "retention.bytes": "-1", "cleanup.policy": "", "delete.retention.ms": centuryMs,
+	keys := map[string]string{}
+	for _, key := range config.AllTopicKeys() {
+		if value := key.Cleanup.KeepAll; value != nil {
+			keys[key.Name()] = *value
+		}
 	}
 	copied := slices.DeleteFunc(topics.MirroredKeys(), func(key string) bool { return !s.Copies(key) })
 	for _, key := range copied {
@@ -122,9 +134,7 @@ func (s Settings) base(local map[string]string, refused map[string]error) map[st
 			keys[key] = value
 		}
 	}
-	if refused[topickey.RetentionGroups] != nil {
-		keys["retention.ms"], keys["retention.bytes"] = "-1", "-1"
-	}
+	s.liftRetention(keys, refused)
 	// A source that does not know this key is no reason to drop it, unless the two would be in conflict.
 	if local[topickey.RetentionGroups] != "" && strings.Contains(keys["cleanup.policy"], "compact") {
 		keys[topickey.RetentionGroups] = ""
@@ -132,7 +142,7 @@ func (s Settings) base(local map[string]string, refused map[string]error) map[st
 	next := maps.Clone(local)
 	for _, key := range topics.CopiedKeys(local) {
 		// Tiering stays on, because the store may have the only copy of some records.
-		if s.Copies(key) && !slices.Contains(copied, key) && key != TieringKey {
+		if s.Copies(key) && !slices.Contains(copied, key) && key != config.TieringKey {
 			delete(next, key)
 		}
 	}
@@ -168,7 +178,7 @@ func (s Settings) optional(refused map[string]error) map[string]map[string]strin
 		main := mainKey(key)
 		switch {
 		case !s.Own[key] && !s.inherits(key), slices.Contains(mirrored, key), !s.Copies(key):
-		case main == TieringKey && s.Source[TieringKey] != "true":
+		case main == config.TieringKey && s.Source[config.TieringKey] != "true":
 		case len(value) > maxValueBytes:
 			refused[key] = checkValue(key, value)
 		case groups[main] == nil:
@@ -192,10 +202,10 @@ func (s Settings) inherits(key string) bool {
 		return true
 	case (key == before || key == after) && s.Own[difference]:
 		return false
-	case mainKey(key) == TieringKey && s.Source[key] == asRetention:
+	case mainKey(key) == config.TieringKey && s.Source[key] == asRetention:
 		return false
 	}
-	return known && here != s.Source[key] && setting.MirroringOf(key) != setting.CopiedOnRequest
+	return known && here != s.Source[key] && config.MirroringOf(key) != config.CopiedOnRequest
 }
 
 // lastCopy returns the values that the link has copied earlier for a main key.

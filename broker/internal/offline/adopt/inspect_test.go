@@ -9,6 +9,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"gregor/broker/internal/core/controller"
+	"gregor/internal/config"
 	"gregor/log/batch"
 	"gregor/log/logdir"
 	"gregor/log/producer"
@@ -267,8 +268,8 @@ func TestFindings(t *testing.T) {
 func TestATopicThatGregorHasTieredStaysTiered(t *testing.T) {
 	f := newFixture(t)
 	f.put("/a/t-1/tiered-needs-newer-gregor.cleaned/start-and-epochs", "0\n0\n0\n")
-	p := f.inspect(Options{Configs: Configs{Topics: map[string]map[string]string{"t": {tieredKey: "true"}}}})
-	if text := fmt.Sprint(p.Lost, p.Notes); p.Topics[0].Config[tieredKey] != "true" || strings.Contains(text, "tiered") {
+	p := f.inspect(Options{Configs: Configs{Topics: map[string]map[string]string{"t": {config.TieringKey: "true"}}}})
+	if text := fmt.Sprint(p.Lost, p.Notes); p.Topics[0].Config[config.TieringKey] != "true" || strings.Contains(text, "tiered") {
 		t.Errorf("the settings are %v, and the plan says %s", p.Topics[0].Config, text)
 	}
 }

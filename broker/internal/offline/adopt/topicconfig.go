@@ -8,6 +8,7 @@ import (
 	"strings"
 
 	"gregor/internal/admin/consequence"
+	"gregor/internal/config"
 	"gregor/internal/config/systemtopic"
 	"gregor/internal/meta/kraft"
 	"gregor/log/tierlog"
@@ -98,7 +99,7 @@ func (in *inspection) mergeConfig(t *Topic) {
 	case !known:
 		t.Config, t.Source = map[string]string{"retention.ms": "-1", "retention.bytes": "-1"}, FromCaution
 		if in.tieredByGregor(t.Name) { // its oldest records are served only with this key
-			t.Config[tieredKey] = "true"
+			t.Config[config.TieringKey] = "true"
 			t.Config["cleanup.policy"] = "delete"
 		} else if in.metadataLost { // the policy may have changed since the topic was last compacted
 			t.Config["cleanup.policy"] = "delete"
@@ -137,10 +138,8 @@ func (in *inspection) wasCleaned(topic string) bool {
 	return false
 }
 
-const tieredKey = "remote.storage.enable"
-
 func enablesTiering(key, value string) bool {
-	return key == tieredKey && strings.EqualFold(strings.TrimSpace(value), "true")
+	return key == config.TieringKey && strings.EqualFold(strings.TrimSpace(value), "true")
 }
 
 // tieredByGregor reports whether a topic comes back from an export, and so has its remote records in gregor's store.
@@ -160,7 +159,8 @@ func (in *inspection) tieredByGregor(topic string) bool {
 
 // limitsDeletion reports whether a topic can lose records if the key falls back to its default.
 func limitsDeletion(key string) bool {
-	return slices.Contains([]string{"cleanup.policy", "retention.ms", "retention.bytes", "delete.retention.ms", "min.compaction.lag.ms"}, key)
+	declared := config.TopicKeyNamed(key)
+	return declared != nil && declared.Cleanup.BlocksImport == config.Yes
 }
 
 // rejectedKeys returns why settings are invalid. One that needs another, as a delay needs its target, is valid with it.

@@ -19,7 +19,7 @@ import (
 	"gregor/broker/internal/server/features"
 	"gregor/broker/internal/storage/metadatadir"
 	"gregor/broker/internal/storage/temporary"
-	"gregor/internal/config/setting"
+	"gregor/internal/config"
 	"gregor/internal/meta"
 	"gregor/log/logdir"
 )
@@ -68,7 +68,7 @@ func (s *Store) openEmbedded(
 }
 
 func (s *Store) openMetadataFile(location metadatadir.Location) (*meta.Local, error) {
-	if setting.TemporaryData.Of(s.config.Initial) && !location.Exists {
+	if config.TemporaryData.Of(s.config.Initial) && !location.Exists {
 		return temporary.CreateMetadata(location.File())
 	}
 	return location.Open(s.config.FS)

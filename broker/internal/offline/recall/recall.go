@@ -15,7 +15,6 @@ import (
 	"gregor/broker/internal/tiered/bucket"
 	"gregor/broker/internal/tiered/objectstore"
 	"gregor/internal/config"
-	"gregor/internal/config/setting"
 	"gregor/internal/meta"
 	"gregor/log/logdir"
 	"gregor/log/vfs"
@@ -40,10 +39,10 @@ type recaller struct {
 
 // Run recalls topics of a single broker, whose directories the caller has locked, and tells out the result.
 func Run(ctx context.Context, o Options, conf *config.Server, tree meta.Tree, out io.Writer) error {
-	if !setting.Tiering.Of(conf) {
+	if !conf.Tiering {
 		return errors.New("the settings name no remote store; give --config the broker's file, or --set gregor.remote.url=URL")
 	}
-	store, err := bucket.Open(ctx, setting.RemoteStore.Of(conf))
+	store, err := bucket.Open(ctx, conf.RemoteStore)
 	if err != nil {
 		return err
 	}
@@ -89,7 +88,7 @@ func (r *recaller) selectTopics(ctx context.Context, tree meta.Tree) ([]controll
 		}
 	}
 	return slices.DeleteFunc(topics, func(t controller.Topic) bool {
-		tiered := strings.EqualFold(strings.TrimSpace(t.Config[setting.RemoteStorageEnable.Name]), "true")
+		tiered := strings.EqualFold(strings.TrimSpace(t.Config[config.TieringKey]), "true")
 		return t.Deleting || !tiered || len(r.Topics) > 0 && !slices.Contains(r.Topics, t.Name)
 	}), nil
 }

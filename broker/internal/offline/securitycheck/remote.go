@@ -12,17 +12,16 @@ import (
 	"gregor/broker/internal/tiered/objectstore"
 	"gregor/broker/internal/tiered/owner"
 	"gregor/internal/config"
-	"gregor/internal/config/setting"
 )
 
 // checkRemoteStore tries the store of tiered storage. Only an outage that is known to pass is a mere warning.
 func (c *checker) checkRemoteStore(ctx context.Context) {
-	if !setting.Tiering.Of(c.conf) {
+	if !c.conf.Tiering {
 		return
 	}
 	ctx, cancel := context.WithTimeout(ctx, 10*time.Second)
 	defer cancel()
-	location := setting.RemoteStore.Of(c.conf)
+	location := c.conf.RemoteStore
 	store, err := bucket.Open(ctx, location)
 	if err != nil {
 		c.fail(err)
@@ -59,7 +58,7 @@ func (c *checker) checkRemoteStore(ctx context.Context) {
 }
 
 func (c *checker) checkRemoteEndpoint() {
-	u, err := url.Parse(setting.RemoteStore.Of(c.conf).Endpoint)
+	u, err := url.Parse(c.conf.RemoteStore.Endpoint)
 	if err == nil && u.Scheme == "http" && !(config.Listener{Host: u.Hostname()}).IsLoopback() {
 		c.warnf("records and backups travel to %s without encryption; use an endpoint with https://", u)
 	}

@@ -20,7 +20,6 @@ import (
 	"gregor/internal/admin"
 	"gregor/internal/admin/declared"
 	"gregor/internal/config"
-	"gregor/internal/config/setting"
 	"gregor/internal/meta"
 	"gregor/internal/problem"
 	"gregor/internal/problem/advice"
@@ -28,7 +27,7 @@ import (
 
 // Read returns the state that the settings declare, or nil if they declare none.
 func Read(settings *config.Server) (state *declared.State, err error) {
-	file, topics := setting.ApplyFile.Of(settings), setting.ApplyTopics.Of(settings)
+	file, topics := config.ApplyFile.Of(settings), config.ApplyTopics.Of(settings)
 	if file == "" && topics == "" {
 		return nil, nil
 	}
@@ -38,18 +37,18 @@ func Read(settings *config.Server) (state *declared.State, err error) {
 			return nil, err
 		}
 	}
-	return state, state.AddTopics(setting.ApplyTopics.Name+" (KAFKA_CREATE_TOPICS)", topics)
+	return state, state.AddTopics(config.ApplyTopics.Name()+" (KAFKA_CREATE_TOPICS)", topics)
 }
 
 func readFile(path string, settings *config.Server) (*declared.State, error) {
-	if !setting.DevMode.Of(settings) {
+	if !config.DevMode.Of(settings) {
 		return declared.ReadFile(path, os.Getenv)
 	}
 	return declared.ReadFileForDev(path, os.Getenv, declared.DevBroker{
 		Authorizer: settings.Authorization.Enabled,
 		Registry:   settings.Registry.Address != "",
-		Tiering:    setting.Tiering.Of(settings),
-		Backup:     setting.RemoteBackup.Of(settings),
+		Tiering:    settings.Tiering,
+		Backup:     config.RemoteBackup.Of(settings),
 		Archive:    settings.Archive.Dir != "",
 	})
 }

@@ -6,7 +6,7 @@ import (
 
 	"gregor/broker/internal/core/metatree"
 	"gregor/broker/internal/security/sasl/scram"
-	"gregor/internal/config/setting"
+	"gregor/internal/config"
 	"gregor/internal/meta"
 )
 
@@ -73,7 +73,7 @@ func (g *Gate) SeedLogin(ctx context.Context, tree meta.Tree) error {
 // resetPassword stores the nodes' password if the settings ask for that. The node has reached the quorum with it, so a
 // majority has it too.
 func (g *Gate) resetPassword(ctx context.Context, users scram.Offline, user, password string) error {
-	if !setting.ResetPassword.Of(g.config.Settings.Current()) {
+	if !config.ResetPassword.Of(g.config.Settings.Current()) {
 		return nil
 	}
 	store := func() error {
@@ -96,6 +96,6 @@ func (g *Gate) resetPassword(ctx context.Context, users scram.Offline, user, pas
 		return fmt.Errorf("resetting the password of %s: %w", user, err)
 	}
 	g.config.Logger.Warn("the cluster has the password of the inter-broker listener's sasl.jaas.config; remove "+
-		setting.ResetPassword.Name+", and log in as this user to set other lost passwords", "user", user)
+		config.ResetPassword.Name()+", and log in as this user to set other lost passwords", "user", user)
 	return nil
 }

@@ -41,7 +41,7 @@ func (f *fetch) readForConsumer(p *partitionFetch) error {
 // Their commits would let retention delete those records as soon as the files are put back.
 func (p *partitionFetch) skipsUnfinished() bool {
 	l := p.partition.Log
-	if len(l.Losses()) == 0 || p.config.RetentionGroups() == nil {
+	if len(l.Losses()) == 0 || p.config.RetentionGroups == nil {
 		return false
 	}
 	// If the oldest segments are missing, a new consumer begins behind them.

@@ -7,7 +7,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 
 	"gregor/broker/internal/replication/replica"
-	"gregor/internal/config/setting"
+	"gregor/internal/config"
 )
 
 // Records that are still on their way from tiered storage are withheld. The fetch waits for the load as it does for an
@@ -35,7 +35,7 @@ func (f *fetch) settleRemote(p *partitionFetch, err error) error {
 		reason = kerr.KafkaStorageError
 	}
 	f.withhold(p, reason)
-	f.patience = max(f.patience, setting.RemoteFetchMaxWait.Of(f.handler.settings()))
+	f.patience = max(f.patience, config.RemoteFetchMaxWait.Of(f.handler.settings()))
 	return nil
 }
 

@@ -10,7 +10,7 @@ import (
 
 	"gregor/broker/internal/replication/syncbarrier"
 	"gregor/broker/internal/replication/wholelog"
-	"gregor/internal/config/setting"
+	"gregor/internal/config"
 	"gregor/wire"
 )
 
@@ -24,7 +24,7 @@ func (l offsetLookup) mayNeedStore() bool {
 		return false
 	}
 	p, err := l.partition()
-	return err == nil && (setting.RemoteStorageEnable.Of(l.topic.Config()) || wholelog.ForConsumer(p).HasRemote())
+	return err == nil && (l.topic.Config().RemoteStorageEnable || wholelog.ForConsumer(p).HasRemote())
 }
 
 // remoteTimeout returns how long a request waits for tiered storage. From version 10 the client can say (KIP-1075).
@@ -32,7 +32,7 @@ func (h *Handler) remoteTimeout(r *kmsg.ListOffsetsRequest) time.Duration {
 	if r.Version >= 10 && r.TimeoutMillis > 0 {
 		return time.Duration(r.TimeoutMillis) * time.Millisecond
 	}
-	return setting.RemoteListOffsetsTimeout.Of(h.Settings())
+	return config.RemoteListOffsetsTimeout.Of(h.Settings())
 }
 
 // pendingLookups is a ListOffsets response that waits for syncs, and then for tiered storage.

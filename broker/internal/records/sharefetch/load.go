@@ -14,7 +14,6 @@ import (
 	"gregor/broker/internal/replication/syncbarrier"
 	"gregor/broker/internal/replication/wholelog"
 	"gregor/internal/config"
-	"gregor/internal/config/setting"
 	"gregor/log"
 )
 
@@ -100,7 +99,7 @@ func (s *sharePartition) chooseStart(state sharestate.State) (sharestate.State, 
 // the default would skip all of them.
 func (s *sharePartition) offsetReset() config.OffsetReset {
 	groups, topic := s.handler.config.Groups, s.partition.Topic.Config()
-	copied := setting.MirrorOrigins.Of(topic) != "" || setting.MirrorForks.Of(topic) != ""
+	copied := topic.MirrorOrigins != "" || topic.MirrorForks != ""
 	if copied && s.isQueue() && !groups.HasOffsetReset(s.key.Group) {
 		return config.OffsetReset{Strategy: config.ResetEarliest}
 	}
@@ -110,7 +109,7 @@ func (s *sharePartition) offsetReset() config.OffsetReset {
 // isQueue tells from the topics alone whether the group works a queue. One that an older gregor has made names no group,
 // and is known only by its dead-letter topic.
 func (s *sharePartition) isQueue() bool {
-	if named := s.partition.Topic.Config().RetentionGroups(); len(named) > 0 {
+	if named := s.partition.Topic.Config().RetentionGroups; len(named) > 0 {
 		return slices.Contains(named, s.key.Group)
 	}
 	return s.handler.config.Catalog.ByName("dlq."+s.partition.Topic.Name) != nil

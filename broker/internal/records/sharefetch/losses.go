@@ -42,7 +42,7 @@ func (s *sharePartition) withoutSkipped(lost sharepartition.Lost, end int64) sha
 func (s *sharePartition) countBeforeStart(start int64) {
 	settings := s.handler.config.Groups.Share(s.key.Group)
 	switch {
-	case slices.Contains(s.partition.Topic.Config().RetentionGroups(), s.key.Group):
+	case slices.Contains(s.partition.Topic.Config().RetentionGroups, s.key.Group):
 		first := s.partition.Log.StartOffset() // earlier records were counted when they were deleted
 		s.countLoss(unfinished.BeforeStart, s.withoutSkipped(sharepartition.Lost{First: first, Records: start - first}, start))
 	case settings.DeadLetterTopic != "" && settings.Reset.Strategy == config.ResetEarliest:

@@ -35,6 +35,6 @@ func (w *Watcher) forgetGoneGroups(ctx context.Context) {
 	}
 	w.Losses.Forget(func(group, topic string) bool {
 		t := w.Catalog.ByName(topic)
-		return gone[group] && (t == nil || !slices.Contains(t.Config().RetentionGroups(), group))
+		return gone[group] && (t == nil || !slices.Contains(t.Config().RetentionGroups, group))
 	})
 }

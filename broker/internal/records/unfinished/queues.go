@@ -39,7 +39,7 @@ func (w *Watcher) configuredQueues() (keys []subscription) {
 		return nil
 	}
 	for _, t := range w.Catalog.Unsorted() {
-		for _, name := range t.Config().RetentionGroups() {
+		for _, name := range t.Config().RetentionGroups {
 			key := subscription{t, name}
 			if rest, ok := strings.CutPrefix(name, protocol.ReplayGroupPrefix); ok {
 				topic, group, _ := strings.Cut(rest, ":")
@@ -171,7 +171,7 @@ func (w *Watcher) addQueue(s *survey, key subscription) queue {
 	}
 	replay := protocol.ReplayGroup(q.Topic, q.Group)
 	q.FailedShared = s.writers[letters.Name] > 1
-	q.replayable = slices.Contains(letters.Config().RetentionGroups(), replay)
+	q.replayable = slices.Contains(letters.Config().RetentionGroups, replay)
 	if g := s.groups[replay]; g != nil {
 		q.letters, q.replayed = s.add(letters, g.in(letters).Positions, true), g.Type != ""
 	} else if !q.replayable {

@@ -34,7 +34,7 @@ func (t *Tracker) BeforeTopicsDeleted(ctx context.Context, topics []*replica.Top
 	topics = slices.DeleteFunc(slices.Clone(topics), func(topic *replica.Topic) bool { return topic.Config().Mirror != "" })
 	var named []string
 	for _, topic := range topics {
-		named = append(named, topic.Config().RetentionGroups()...)
+		named = append(named, topic.Config().RetentionGroups...)
 	}
 	offsets, _ := t.askWithQueues(ctx, named) // without an offset, all records count
 	var backlogs []backlog
@@ -53,7 +53,7 @@ func (t *Tracker) BeforeTopicsDeleted(ctx context.Context, topics []*replica.Top
 }
 
 func (t *Tracker) backlogsOf(topic *replica.Topic, offsets map[string]*groupOffsets) (backlogs []backlog) {
-	groups, reason := slices.Clone(topic.Config().RetentionGroups()), TopicDeleted
+	groups, reason := slices.Clone(topic.Config().RetentionGroups), TopicDeleted
 	for group, g := range offsets {
 		if g.in(topic) != nil && t.hasDeadLetters(group) && !slices.Contains(groups, group) {
 			groups = append(groups, group)
@@ -115,7 +115,7 @@ func (t *Tracker) BeforeShareCall(ctx context.Context, group string, call *share
 func (t *Tracker) queuePartition(group string, at assignor.Partition) *replica.Partition {
 	topic := t.config.Catalog.ByID(at.Topic)
 	if topic == nil || topic.Config().Mirror != "" ||
-		!t.hasDeadLetters(group) && !slices.Contains(topic.Config().RetentionGroups(), group) {
+		!t.hasDeadLetters(group) && !slices.Contains(topic.Config().RetentionGroups, group) {
 		return nil
 	}
 	return topic.Partition(at.Index)

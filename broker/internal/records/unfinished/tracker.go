@@ -112,7 +112,7 @@ func (k *tracked) isCurrent(p *replica.Partition) bool {
 
 // needsTracking leaves mirrors out, because their groups run at the source.
 func needsTracking(conf *config.Topic) bool {
-	return conf.Mirror == "" && (conf.AcceptsDeadLetters || len(conf.RetentionGroups()) > 0)
+	return conf.Mirror == "" && (conf.AcceptsDeadLetters || len(conf.RetentionGroups) > 0)
 }
 
 func leads(p *replica.Partition) bool { return p != nil && p.Log != nil && p.Leadership().IsLeader }
@@ -162,7 +162,7 @@ func (t *Tracker) refresh(ctx context.Context) error {
 func (t *Tracker) watchAll() (groups []string) {
 	for _, topic := range t.config.Catalog.Unsorted() {
 		if conf := topic.Config(); needsTracking(conf) && slices.ContainsFunc(topic.Partitions(), leads) {
-			groups = append(groups, conf.RetentionGroups()...)
+			groups = append(groups, conf.RetentionGroups...)
 			for _, p := range topic.Partitions() {
 				t.Watch(p)
 			}
@@ -183,7 +183,7 @@ func (t *Tracker) updateAll(offsets map[string]*groupOffsets) {
 }
 
 func (t *Tracker) update(p *replica.Partition, known *tracked, offsets map[string]*groupOffsets) {
-	start, named := p.Log.StartOffset(), p.Topic.Config().RetentionGroups()
+	start, named := p.Log.StartOffset(), p.Topic.Config().RetentionGroups
 	skips := p.Log.Tier().Skips()
 	if len(named) == 0 {
 		t.config.Losses.Add("", p, DeadLetterDeleted, known.start, skips.Count(known.start, start))

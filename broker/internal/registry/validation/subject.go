@@ -1,7 +1,7 @@
 package validation
 
 import (
-	"gregor/internal/config/setting"
+	"gregor/internal/config"
 	"gregor/internal/schema/schemaid"
 )
 
@@ -22,11 +22,11 @@ type Query struct {
 type subject struct{ topic, part, strategy string }
 
 func (s subject) byRecord() bool {
-	return s.strategy == setting.RecordNameStrategy || s.strategy == setting.TopicRecordNameStrategy
+	return s.strategy == config.RecordNameStrategy || s.strategy == config.TopicRecordNameStrategy
 }
 
 func (s subject) prefix() string {
-	if s.strategy == setting.RecordNameStrategy {
+	if s.strategy == config.RecordNameStrategy {
 		return ""
 	}
 	return s.topic + "-"

@@ -11,7 +11,6 @@ import (
 
 	"gregor/broker/internal/core/kafkaerr"
 	"gregor/internal/config"
-	"gregor/internal/config/setting"
 	"gregor/internal/limits/lru"
 	"gregor/internal/schema/schemaid"
 	"gregor/log/recordhook"
@@ -82,8 +81,8 @@ func (v *Validator) Validate(
 	c := v.checks.Get().(*check)
 	defer v.checks.Put(c)
 	c.parts = [...]part{
-		{subject: subject{topic, "key", setting.KeySubjectStrategy.Of(conf)}, required: conf.KeySchemaValidation},
-		{subject: subject{topic, "value", setting.ValueSubjectStrategy.Of(conf)}, required: conf.ValueSchemaValidation},
+		{subject: subject{topic, "key", conf.KeySubjectStrategy}, required: conf.KeySchemaValidation},
+		{subject: subject{topic, "value", conf.ValueSubjectStrategy}, required: conf.ValueSchemaValidation},
 	}
 	for i := range c.parts {
 		if p := &c.parts[i]; p.required {

@@ -7,7 +7,6 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"gregor/broker/internal/replication/replica"
-	"gregor/internal/config/setting"
 )
 
 var errLeaderCannotTier = errors.New("the topic is tiered, and its leader is an Apache Kafka or an older gregor that " +
@@ -18,7 +17,7 @@ var errLeaderCannotTier = errors.New("the topic is tiered, and its leader is an 
 // but errLeaderCannotTier is a connectionError.
 func (f *fetcher) checkLeaderStart(ctx context.Context, p *partition, start int64) error {
 	own := p.Log.StartOffset()
-	if start <= own || !setting.RemoteStorageEnable.Of(p.Topic.Config()) && p.Log.Tier().LocalStart() == own {
+	if start <= own || !p.Topic.Config().RemoteStorageEnable && p.Log.Tier().LocalStart() == own {
 		return nil
 	}
 	if f.leaderTiers == nil {

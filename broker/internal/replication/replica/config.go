@@ -6,7 +6,6 @@ import (
 	"slices"
 
 	"gregor/internal/config"
-	"gregor/internal/config/setting"
 	"gregor/internal/protocol/topickey"
 	"gregor/log"
 	"gregor/log/mirrorlog"
@@ -101,7 +100,7 @@ func (m *Manager) configureLogs(partitions []*Partition) {
 		}
 		if next := p.Topic.Config(); next != conf {
 			conf = next
-			forks = mirrorlog.ParseForks(setting.MirrorForks.Of(conf))
+			forks = mirrorlog.ParseForks(conf.MirrorForks)
 		}
 		c := LogConfig(*conf, m.producerExpiryMs())
 		if m.maySkipSyncs != nil && !m.maySkipSyncs(p.Topic.Name) {
@@ -215,6 +214,6 @@ func LogConfig(t config.Topic, producerExpiryMs int64) log.Config {
 		ProducerExpiryMs:   producerExpiryMs,
 		Compacted:          t.CleanupPolicy.Compact,
 		FileDeleteDelayMs:  t.FileDeleteDelayMs,
-		Tiered:             setting.RemoteStorageEnable.Of(&t),
+		Tiered:             t.RemoteStorageEnable,
 	}
 }

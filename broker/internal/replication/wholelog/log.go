@@ -9,7 +9,6 @@ import (
 
 	"gregor/broker/internal/core/kafkaerr"
 	"gregor/broker/internal/replication/replica"
-	"gregor/internal/config/setting"
 	"gregor/log"
 	"gregor/log/diskturn"
 )
@@ -88,7 +87,7 @@ func (l Log) checkStart(offset int64) error {
 
 // CopiedEnd returns the offset after the last one that was copied to tiered storage, or 0.
 func (l Log) CopiedEnd() (end int64, err error) {
-	if l.partition.RemoteReader() == nil || !setting.RemoteStorageEnable.Of(l.partition.Topic.Config()) {
+	if l.partition.RemoteReader() == nil || !l.partition.Topic.Config().RemoteStorageEnable {
 		return 0, nil
 	}
 	err = l.askRemote(func(r replica.RemoteReader) (err error) {

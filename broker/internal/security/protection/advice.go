@@ -7,7 +7,6 @@ import (
 	"strings"
 
 	"gregor/internal/config"
-	"gregor/internal/config/setting"
 	"gregor/internal/problem/paste"
 	"gregor/internal/problem/readiness"
 )
@@ -29,15 +28,15 @@ func (g Gap) What() string {
 	switch {
 	case g.protection != "":
 		return g.protection + on
-	case g.key.Order == setting.Address && g.before == setting.ReachOff && on != "":
+	case g.key.Order == config.Address && g.before == config.ReachOff && on != "":
 		return "the line that left out " + g.listener.String()
-	case g.key.Order == setting.Address && g.before == setting.ReachOff:
+	case g.key.Order == config.Address && g.before == config.ReachOff:
 		return "the line that turned " + g.key.Name + " off"
-	case g.key.Order == setting.Address && on != "":
+	case g.key.Order == config.Address && on != "":
 		return "the restriction of " + g.listener.String() + " to " + g.before
-	case g.key.Order == setting.Address:
+	case g.key.Order == config.Address:
 		return "the restriction of " + g.key.Name + " to " + g.before
-	case g.key.Order == setting.Restricts || g.key.Order == setting.Chooses:
+	case g.key.Order == config.Restricts || g.key.Order == config.Chooses:
 		return "the former " + g.key.Name + on
 	}
 	return g.key.Name + "=" + g.before + on
@@ -98,7 +97,7 @@ func (s State) decidingLine(conf *config.Server, g Gap) (line string, decides bo
 		value = g.source.Value
 	}
 	// The listener of the packages would be no decision in a file.
-	isDefault := key == listenersKey && value == defaultOf(conf, listenersKey)
+	isDefault := key == listenersKey && value == declarationOf(listenersKey).Default
 	isNew := !s.had(config.Line{Kind: config.FileLine, Key: key, Value: value}) &&
 		!s.had(config.Line{Kind: config.ArgumentLine, Key: key, Value: value})
 	kind := lineOf(conf, g.source).Kind
@@ -110,7 +109,7 @@ func (s State) decidingLine(conf *config.Server, g Gap) (line string, decides bo
 
 // waiverLine repeats a key if the same line was already there, so that it is a new one.
 func (s State) waiverLine(keys []string) string {
-	line := config.Line{Key: setting.GiveUp.Name, Value: strings.Join(keys, ",")}
+	line := config.Line{Key: config.GiveUp.Name(), Value: strings.Join(keys, ",")}
 	wasThere := func(kind config.LineKind) bool {
 		line.Kind = kind
 		return s.had(line)
@@ -153,16 +152,13 @@ func hasFile(conf *config.Server) bool {
 	})
 }
 
-func defaultOf(conf *config.Server, name string) string {
-	return declarationOf(setting.AccessKeys.Of(conf), name).Default
-}
-
 // declarationOf returns the zero value for a key that only a later release has.
-func declarationOf(keys []setting.AccessKey, name string) setting.AccessKey {
-	if i := slices.IndexFunc(keys, func(key setting.AccessKey) bool { return key.Name == name }); i >= 0 {
+func declarationOf(name string) config.AccessKey {
+	keys := config.AccessKeys()
+	if i := slices.IndexFunc(keys, func(key config.AccessKey) bool { return key.Name == name }); i >= 0 {
 		return keys[i]
 	}
-	return setting.AccessKey{}
+	return config.AccessKey{}
 }
 
 func asYAML(lines []string) (pairs []string) {

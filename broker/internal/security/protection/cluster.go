@@ -6,7 +6,7 @@ import (
 	"slices"
 	"strings"
 
-	"gregor/internal/config/setting"
+	"gregor/internal/config"
 	"gregor/internal/problem"
 )
 
@@ -17,15 +17,15 @@ type Broker struct {
 }
 
 // next returns what to remember of a cluster, whose keys have the given declarations.
-func (s State) next(keys []setting.AccessKey, brokers map[int32]Broker) State {
+func (s State) next(brokers map[int32]Broker) State {
 	shared := s.nextSummary(brokers)
-	shared.Values = s.nextValues(keys, brokers)
+	shared.Values = s.nextValues(brokers)
 	next := shared
 	next.Nodes = map[int32]State{}
 	for id, b := range brokers {
 		switch {
 		case b.Values == nil: // it has not told, or is of an earlier release
-		case !b.hasAllOf(keys, shared):
+		case !b.hasAllOf(shared):
 			// It has passed the rule, perhaps by a command that left no line behind, so it is compared with itself. Its
 			// lines stay out of the shared ones, so that they are still new when the other nodes get them.
 			next.Nodes[id] = b.State
@@ -106,7 +106,7 @@ func (s State) nextSummary(brokers map[int32]Broker) State {
 
 // nextValues remembers, for each name, the strictest of the brokers' values that settles. Brokers of earlier releases
 // and Apache Kafka tell no values, so none is added while they are in the cluster.
-func (s State) nextValues(keys []setting.AccessKey, brokers map[int32]Broker) map[string]string {
+func (s State) nextValues(brokers map[int32]Broker) map[string]string {
 	candidates := map[string][]string{}
 	for _, b := range brokers {
 		for name, value := range b.Values {
@@ -116,9 +116,9 @@ func (s State) nextValues(keys []setting.AccessKey, brokers map[int32]Broker) ma
 	told := func(b State) bool { return b.Values != nil }
 	next := map[string]string{}
 	for name, values := range candidates {
-		access := accessOf(keys, name)
-		if access.Order == setting.Restricts {
-			values = append(values, setting.AnyValue)
+		access := accessOf(name)
+		if access.Order == config.Restricts {
+			values = append(values, config.AnyValue)
 		}
 		slices.Sort(values) // every node must come to the same result
 		for _, value := range values {
@@ -132,18 +132,18 @@ func (s State) nextValues(keys []setting.AccessKey, brokers map[int32]Broker) ma
 	return next
 }
 
-func accessOf(keys []setting.AccessKey, name string) setting.Access {
-	return declarationOf(keys, name[strings.LastIndexByte(name, '/')+1:]).Access
+func accessOf(name string) config.Access {
+	return declarationOf(name[strings.LastIndexByte(name, '/')+1:]).Access
 }
 
 // hasValue reports whether s has a value for name that admits no more than the given one.
-func (s State) hasValue(access setting.Access, name, value string) bool {
+func (s State) hasValue(access config.Access, name, value string) bool {
 	own, has := s.Values[name]
 	return has && !access.AdmitsMore(own, value)
 }
 
 // hasAllOf reports whether s has every protection of other.
-func (s State) hasAllOf(keys []setting.AccessKey, other State) bool {
+func (s State) hasAllOf(other State) bool {
 	if (other.Authorizer && !s.Authorizer) || (other.Deny && !s.Deny) {
 		return false
 	}
@@ -154,7 +154,7 @@ func (s State) hasAllOf(keys []setting.AccessKey, other State) bool {
 		}
 	}
 	for name, value := range other.Values {
-		if !s.hasValue(accessOf(keys, name), name, value) {
+		if !s.hasValue(accessOf(name), name, value) {
 			return false
 		}
 	}

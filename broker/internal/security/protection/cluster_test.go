@@ -4,7 +4,7 @@ import (
 	"testing"
 	"unicode"
 
-	"gregor/internal/config/setting"
+	"gregor/internal/config"
 )
 
 func TestRiseAndFall(t *testing.T) {
@@ -26,7 +26,7 @@ func TestRiseAndFall(t *testing.T) {
 		if c.before {
 			remembered = states['s']
 		}
-		next := remembered.next(setting.AccessKeys.Of(secured), brokers)
+		next := remembered.next(brokers)
 		_, revokes := next.Values["SSL/gregor.ssl.crl.location"]
 		if next.Deny != c.after || next.Listeners["SSL"].Certificates != c.after || revokes != c.after {
 			t.Errorf("%+v: got %+v", c, next)
@@ -57,8 +57,8 @@ func (n *nodes) check(id int32, text string) error {
 func (n *nodes) run(id int32, text string) {
 	conf := settings(n.t, text)
 	n.brokers[id] = Broker{State: Of(conf), Running: true}
-	n.remembered = n.remembered.next(setting.AccessKeys.Of(conf), n.brokers)
-	if again := n.remembered.next(setting.AccessKeys.Of(conf), n.brokers); !again.equal(n.remembered) {
+	n.remembered = n.remembered.next(n.brokers)
+	if again := n.remembered.next(n.brokers); !again.equal(n.remembered) {
 		n.t.Fatalf("the state does not settle:\n%s\n%s", n.remembered.Encode(), again.Encode())
 	}
 }
@@ -67,7 +67,7 @@ func (n *nodes) mustStart(id int32, text string) {
 	n.t.Helper()
 	// The others see the node stop before it starts again.
 	n.brokers[id] = Broker{State: n.brokers[id].State}
-	n.remembered = n.remembered.next(setting.AccessKeys.Of(settings(n.t, text)), n.brokers)
+	n.remembered = n.remembered.next(n.brokers)
 	must(n.t, n.check(id, text))
 	n.run(id, text)
 	must(n.t, n.check(id, text)) // a restart with the same settings
@@ -84,7 +84,7 @@ func TestEachNodeTakesTheSameDecision(t *testing.T) {
 	for _, c := range []struct{ before, after string }{
 		{mutual, general},
 		{sasl, open},
-		{mutual + crl + "a", mutual + setting.GiveUp.Name + "=gregor.ssl.crl.location"},
+		{mutual + crl + "a", mutual + config.GiveUp.Name() + "=gregor.ssl.crl.location"},
 		{signed, bearer + keysURL + "https://b/keys"},
 		{sasl + acls + admin, sasl + acls + "super.users=User:admin;User:b"},
 		{local, "listeners=PLAINTEXT://:1,SASL_SSL://:2"},

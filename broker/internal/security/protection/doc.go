@@ -1,7 +1,7 @@
 // Package protection keeps secured data secured: absence never admits more.
 //
 // The metadata remembers a [State]: the values that the settings with a bearing on access have had, and which lines
-// gave them. Each key declares that bearing in a setting.Access. Settings that admit more leave a [Gap], which is
+// gave them. Each key declares that bearing in a config.Access. Settings that admit more leave a [Gap], which is
 // refused unless somebody has newly written a line for it. To review the rule, read these files in this order:
 //
 //	readings.go  which values the declarations select from a broker's settings

@@ -4,7 +4,6 @@ import (
 	"slices"
 
 	"gregor/internal/config"
-	"gregor/internal/config/setting"
 )
 
 // Gap is one way in which settings admit more than those with which the data was secured.
@@ -60,7 +59,7 @@ func (s State) isDecided(conf *config.Server, l loss) bool {
 	}
 	if l.key.Waiver != "" {
 		waiver := conf.Lookup(l.listener.Name, l.mechanism, l.key.Waiver)
-		if waiver.Bool() && s.isNewlyWritten(conf, waiver, setting.Access{}) {
+		if waiver.Bool() && s.isNewlyWritten(conf, waiver, config.Access{}) {
 			return true
 		}
 	}
@@ -73,27 +72,27 @@ func (s State) isDecided(conf *config.Server, l loss) bool {
 
 // isWaived reports whether the key of a loss is in a newly written gregor.security.give.up.
 func (s State) isWaived(conf *config.Server, l loss) bool {
-	waiver := conf.Lookup("", "", setting.GiveUp.Name)
-	return slices.Contains(waiver.List(), l.key.Name) && s.isNewlyWritten(conf, waiver, setting.Access{})
+	waiver := conf.Lookup("", "", config.GiveUp.Name())
+	return slices.Contains(waiver.List(), l.key.Name) && s.isNewlyWritten(conf, waiver, config.Access{})
 }
 
 // isNewlyWritten is false for a line that was there while the data was secured. Such a line was either overridden, or
 // it admitted less together with a line that is now lost.
-func (s State) isNewlyWritten(conf *config.Server, given config.Setting, access setting.Access) bool {
+func (s State) isNewlyWritten(conf *config.Server, given config.Setting, access config.Access) bool {
 	line := lineOf(conf, given)
 	resolved := config.Line{Kind: line.Kind, Key: line.Key, Value: given.Value}
 	return isWritten(conf, given, access) && !s.had(line) && !s.had(resolved)
 }
 
 // isWritten reports whether a person has written a setting, as opposed to a default, or a variable that is empty.
-func isWritten(conf *config.Server, given config.Setting, access setting.Access) bool {
+func isWritten(conf *config.Server, given config.Setting, access config.Access) bool {
 	switch lineOf(conf, given).Kind {
 	case config.ArgumentLine, config.FileLine, config.DynamicLine:
 		return given.Value != "" || access.EmptyIsAValue
 	case config.VariableLine, config.AliasLine:
 		return given.Value != ""
 	case config.FlagLine: // the person has chosen the address, but not the protocol
-		return access.Order == setting.Address
+		return access.Order == config.Address
 	}
 	return false
 }
@@ -101,8 +100,8 @@ func isWritten(conf *config.Server, given config.Setting, access setting.Access)
 // undoesAuthorizer recognizes the undoing of the round of securing that added the authorizer: denial by default was
 // given up first, the lines that go with the authorizer are gone too, and the other settings are still there.
 func (s State) undoesAuthorizer(conf *config.Server) bool {
-	for _, key := range setting.AccessKeys.Of(conf) {
-		goesWithIt := key.Name == authorizerKey || key.Where == setting.WithAuthorizer
+	for _, key := range config.AccessKeys() {
+		goesWithIt := key.Name == authorizerKey || key.Where == config.WithAuthorizer
 		if goesWithIt && conf.Lookup("", "", key.Name).Given() {
 			return false
 		}
@@ -112,7 +111,7 @@ func (s State) undoesAuthorizer(conf *config.Server) bool {
 
 // hasOwnSettings is false after a forgotten --config, an empty file or a missing mount, and for the package's file.
 func hasOwnSettings(conf *config.Server) bool {
-	if isWritten(conf, conf.Lookup("", "", listenersKey), setting.Access{}) {
+	if isWritten(conf, conf.Lookup("", "", listenersKey), config.Access{}) {
 		return true
 	}
 	return slices.ContainsFunc(conf.Lines, func(line config.Line) bool {

@@ -10,7 +10,6 @@ import (
 
 	"gregor/broker/internal/core/health"
 	"gregor/internal/config"
-	"gregor/internal/config/setting"
 	"gregor/internal/meta"
 	"gregor/internal/problem"
 	"gregor/log/vfs"
@@ -81,11 +80,11 @@ func (g *Guard) Admit(ctx context.Context, tree meta.Tree, conf *config.Server, 
 
 // givesUpMarker reports whether open settings are meant. Super users show that the authorizer's line was lost.
 func givesUpMarker(conf *config.Server) bool {
-	if isWritten(conf, conf.Lookup("", "", authorizerKey), setting.Access{EmptyIsAValue: true}) {
+	if isWritten(conf, conf.Lookup("", "", authorizerKey), config.Access{EmptyIsAValue: true}) {
 		return true
 	}
 	listeners := conf.Lookup("", "", listenersKey)
-	return isWritten(conf, listeners, setting.Access{}) && !conf.Lookup("", "", "super.users").Given()
+	return isWritten(conf, listeners, config.Access{}) && !conf.Lookup("", "", "super.users").Given()
 }
 
 // Check refuses new settings of a running broker with which it could not start again.
@@ -116,7 +115,7 @@ func (g *Guard) Update(
 	if conf.InCluster() {
 		encode = State.Encode
 	}
-	next := func(s State) State { return s.next(setting.AccessKeys.Of(conf), brokers) }
+	next := func(s State) State { return s.next(brokers) }
 	remembered, err := store(ctx, tree, next, encode)
 	if err != nil {
 		return fmt.Errorf("storing which protections the data has: %w", err)

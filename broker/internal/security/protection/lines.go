@@ -8,7 +8,6 @@ import (
 	"strings"
 
 	"gregor/internal/config"
-	"gregor/internal/config/setting"
 )
 
 // lineOf returns the line that gives a setting. For one that is not given, its key is empty.
@@ -49,9 +48,9 @@ func lineDigests(conf *config.Server) (digests []string) {
 
 // bearsOnAccess takes a key with or without the prefix of a listener.
 func bearsOnAccess(conf *config.Server, name string) bool {
-	return slices.ContainsFunc(setting.AccessKeys.Of(conf), func(key setting.AccessKey) bool {
+	return slices.ContainsFunc(config.AccessKeys(), func(key config.AccessKey) bool {
 		prefixed := strings.HasPrefix(name, "listener.name.") && strings.HasSuffix(name, "."+key.Name)
-		return key.Order != setting.AdmitsNobody && (name == key.Name || prefixed)
+		return key.Order != config.AdmitsNobody && (name == key.Name || prefixed)
 	})
 }
 

@@ -6,7 +6,6 @@ import (
 	"strings"
 
 	"gregor/internal/config"
-	"gregor/internal/config/setting"
 )
 
 // loss is one way in which settings admit more than the remembered state.
@@ -31,14 +30,14 @@ func (s State) losses(conf *config.Server) (all []loss) {
 			before, known = s.certificatesBefore(now, r.listener.Name, before)
 		case r.key.Name == listenersKey && s.Values != nil && !s.hasListener(r.listener.Name):
 			// Any new listener admits somebody. If it lacks a protection as well, that is the loss to name.
-			before, known = setting.ReachOff, s.protocolLosses(conf, now, r.listener) == nil
+			before, known = config.ReachOff, s.protocolLosses(conf, now, r.listener) == nil
 			r.source = s.sourceOfListener(conf, r.listener, r.source)
 		}
 		if !known || !r.key.Weakens(r.value, before) {
 			continue
 		}
 		l := loss{reading: r, protection: r.key.Protection, before: before}
-		if r.key.Order == setting.Restricts && r.value != "" { // the protection is still there, with another value
+		if r.key.Order == config.Restricts && r.value != "" { // the protection is still there, with another value
 			l.protection = ""
 		}
 		all = append(all, l)
@@ -105,7 +104,7 @@ func (s State) protocolLosses(conf *config.Server, now State, l config.Listener)
 	// gone.
 	inherits := func(has func(Listener) bool) bool { return s.some(has) && (!existed || !now.some(has)) }
 	lose := func(protection, key string) {
-		r := reading{key: setting.AccessKey{Name: key}, place: place{listener: l}, source: conf.Lookup("", "", key)}
+		r := reading{key: config.AccessKey{Name: key}, place: place{listener: l}, source: conf.Lookup("", "", key)}
 		r.source = s.sourceOfListener(conf, l, r.source)
 		all = append(all, loss{reading: r, protection: protection})
 	}
@@ -134,7 +133,7 @@ func (s State) protocolLosses(conf *config.Server, now State, l config.Listener)
 
 // hasChosenProtocols accepts the chart's line, because lost values can take logins out of it but never put them in.
 func (s State) hasChosenProtocols(conf *config.Server) bool {
-	return isFromChart(conf) || s.isNewlyWritten(conf, conf.Lookup("", "", protocolsKey), setting.Access{})
+	return isFromChart(conf) || s.isNewlyWritten(conf, conf.Lookup("", "", protocolsKey), config.Access{})
 }
 
 // sourceOfListener returns advertised.listeners for a new listener that --kafka-env has derived from it. That key says

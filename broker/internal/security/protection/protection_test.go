@@ -9,7 +9,6 @@ import (
 	"testing"
 
 	"gregor/internal/config"
-	"gregor/internal/config/setting"
 	"gregor/internal/meta"
 	"gregor/log/vfs"
 )
@@ -157,8 +156,8 @@ func TestRefusalsAndTheirAdvice(t *testing.T) {
 		"general trust store":    {mutual + "ssl.truststore.location=a\nlistener.name.ssl.ssl.truststore.location=b", mutual + "ssl.truststore.location=a", "the former ssl.truststore.location"},
 		"JAAS file":              {plain + users + "gregor.jaas.config.file=a", plain + "gregor.jaas.config.file=a", "the former sasl.jaas.config"},
 		"old passwords":          {plain + users + "variable|" + newUsers, plain + users, "the former sasl.jaas.config"},
-		"lost revocations":       {mutual + crl + "a", mutual, setting.GiveUp.Name + "=gregor.ssl.crl.location"},
-		"used waiver":            {mutual + crl + "a\n" + setting.GiveUp.Name + "=gregor.ssl.crl.location", mutual + setting.GiveUp.Name + "=gregor.ssl.crl.location", "location,gregor"},
+		"lost revocations":       {mutual + crl + "a", mutual, config.GiveUp.Name() + "=gregor.ssl.crl.location"},
+		"used waiver":            {mutual + crl + "a\n" + config.GiveUp.Name() + "=gregor.ssl.crl.location", mutual + config.GiveUp.Name() + "=gregor.ssl.crl.location", "location,gregor"},
 		"lost limit":             {plain + "connections.max.reauth.ms=1000", plain, "connections.max.reauth.ms=1000 on"},
 		"old versions of TLS":    {sasl + "ssl.enabled.protocols=TLSv1.3", sasl + "ssl.enabled.protocols=", "ssl.enabled.protocols=TLSv1.3"},
 		"overridden TLS 1.0":     {sasl + versions + "TLSv1.2,TLSv1\nvariable|" + versions + "TLSv1.2", sasl + versions + "TLSv1.2,TLSv1", versions + "TLSv1.2"},

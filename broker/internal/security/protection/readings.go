@@ -8,7 +8,6 @@ import (
 	"strings"
 
 	"gregor/internal/config"
-	"gregor/internal/config/setting"
 )
 
 // The keys of which the summary speaks, and those whose effect is not simply their value.
@@ -26,11 +25,11 @@ const (
 
 // reading is the effect of one key on one part of a broker.
 type reading struct {
-	key setting.AccessKey
+	key config.AccessKey
 	place
 	// source is the setting that gives the value. It may be one of the key's fallbacks, or not be given.
 	source config.Setting
-	// value is what setting.Access.AdmitsMore compares. Values without an order are digests.
+	// value is what config.Access.AdmitsMore compares. Values without an order are digests.
 	value string
 }
 
@@ -58,13 +57,13 @@ func (r reading) isWorthRemembering() bool {
 	if r.source.Dynamic && (!config.IsPerBroker(r.source.Key) || config.IsSecret(r.source.Key)) {
 		return false
 	}
-	return r.source.Given() || r.key.Where == setting.KafkaListeners
+	return r.source.Given() || r.key.Where == config.KafkaListeners
 }
 
 // readings returns the values of all keys that bear on access, wherever they have an effect.
 func readings(conf *config.Server) (all []reading) {
-	for _, key := range setting.AccessKeys.Of(conf) {
-		if key.Order < setting.Ranked {
+	for _, key := range config.AccessKeys() {
+		if key.Order < config.Ranked {
 			continue
 		}
 		for _, p := range placesOf(conf, key.Access) {
@@ -77,7 +76,7 @@ func readings(conf *config.Server) (all []reading) {
 	return all
 }
 
-func placesOf(conf *config.Server, a setting.Access) (places []place) {
+func placesOf(conf *config.Server, a config.Access) (places []place) {
 	onlyIf := func(inUse bool) []place {
 		if inUse {
 			return []place{{}}
@@ -85,30 +84,30 @@ func placesOf(conf *config.Server, a setting.Access) (places []place) {
 		return nil
 	}
 	switch a.Where {
-	case setting.WholeBroker:
+	case config.WholeBroker:
 		return onlyIf(true)
-	case setting.WithAuthorizer:
+	case config.WithAuthorizer:
 		return onlyIf(conf.Authorization.Enabled)
-	case setting.WithConsole:
+	case config.WithConsole:
 		return onlyIf(conf.HTTP.Address != "" || conf.Registry.Address != "")
-	case setting.WithZooKeeper:
+	case config.WithZooKeeper:
 		return onlyIf(conf.ZooKeeper.Connect != "")
-	case setting.WithZooKeeperTLS:
+	case config.WithZooKeeperTLS:
 		return onlyIf(conf.ZooKeeper.Connect != "" && conf.ZooKeeper.TLS != nil)
-	case setting.WithTokens:
+	case config.WithTokens:
 		secret := conf.Lookup("", "", "delegation.token.secret.key").Value
 		return onlyIf(secret != "" || conf.Lookup("", "", "delegation.token.master.key").Value != "")
-	case setting.KafkaListeners:
+	case config.KafkaListeners:
 		for _, l := range conf.Listeners {
 			places = append(places, place{listener: l})
 		}
-	case setting.TLSListeners, setting.CertificateListeners:
+	case config.TLSListeners, config.CertificateListeners:
 		for _, l := range tlsListeners(conf) {
-			if a.Where == setting.TLSListeners || clientAuth(conf, l.Name) != "none" {
+			if a.Where == config.TLSListeners || clientAuth(conf, l.Name) != "none" {
 				places = append(places, place{listener: l})
 			}
 		}
-	case setting.SASLListeners, setting.SASLMechanisms:
+	case config.SASLListeners, config.SASLMechanisms:
 		for _, l := range conf.Listeners {
 			places = append(places, saslPlaces(conf, a, l)...)
 		}
@@ -131,11 +130,11 @@ func tlsListeners(conf *config.Server) (all []config.Listener) {
 	return all
 }
 
-func saslPlaces(conf *config.Server, a setting.Access, l config.Listener) (places []place) {
+func saslPlaces(conf *config.Server, a config.Access, l config.Listener) (places []place) {
 	if !conf.Protocol(l.Name).SASL() {
 		return nil
 	}
-	if a.Where == setting.SASLListeners {
+	if a.Where == config.SASLListeners {
 		return []place{{listener: l}}
 	}
 	for _, mechanism := range conf.Lookup(l.Name, "", "sasl.enabled.mechanisms").List() {
@@ -185,9 +184,9 @@ func (r reading) effect(conf *config.Server) string {
 		return strconv.FormatBool(mustLogIn(conf.HTTP) && mustLogIn(conf.Registry))
 	}
 	switch r.key.Order {
-	case setting.Address:
+	case config.Address:
 		return reachOfAddress(value)
-	case setting.Restricts, setting.Chooses:
+	case config.Restricts, config.Chooses:
 		if value == "" || value == r.key.Default {
 			return ""
 		}
@@ -204,17 +203,17 @@ func mustLogIn(h config.HTTP) bool { return h.Address == "" || h.LoginReason != 
 // reachOfAddress takes the value of a key such as gregor.http.listener, which config has checked.
 func reachOfAddress(address string) string {
 	if address == "" {
-		return setting.ReachOff
+		return config.ReachOff
 	}
 	if scheme, rest, hasScheme := strings.Cut(address, "://"); hasScheme {
 		if strings.EqualFold(scheme, "https") {
-			return reachOfAddress(rest) + setting.WithTLS
+			return reachOfAddress(rest) + config.WithTLS
 		}
 		return reachOfAddress(rest)
 	}
 	port := strings.LastIndexByte(address, ':')
 	if port < 0 { // a bare port
-		return setting.ReachLoopback
+		return config.ReachLoopback
 	}
 	return reachOf(strings.Trim(address[:port], "[]"))
 }
@@ -223,9 +222,9 @@ func reachOf(host string) string {
 	ip, err := netip.ParseAddr(host)
 	switch {
 	case config.Listener{Host: host}.IsLoopback():
-		return setting.ReachLoopback
+		return config.ReachLoopback
 	case host == "" || (err == nil && ip.IsUnspecified()):
-		return setting.ReachEverywhere
+		return config.ReachEverywhere
 	}
 	return strings.ToLower(host)
 }

@@ -7,7 +7,6 @@ import (
 
 	"gregor/broker/internal/core/controller"
 	"gregor/internal/config"
-	"gregor/internal/config/setting"
 )
 
 // Package config describes each key by itself, but some values follow from other keys or from the broker's state. These
@@ -16,8 +15,8 @@ import (
 // brokerInForce corrects the entries of this broker.
 func (h *Handlers) brokerInForce(s *config.Server, entries []config.Entry) {
 	defaults := derivedDefaults(s)
-	if setting.RemoteBackup.Of(s) && h.backsUpContinuously(s) {
-		defaults[setting.RemoteBackupInterval.Name] = millis(setting.BackupInterval.Of(s))
+	if config.RemoteBackup.Of(s) && h.backsUpContinuously(s) {
+		defaults[config.RemoteBackupInterval.Name()] = millis(s.BackupInterval)
 	}
 	if h.DefaultReplaceAfter > 0 {
 		defaults["gregor.auto.replace.after.ms"] = millis(h.DefaultReplaceAfter)
@@ -40,11 +39,11 @@ func (h *Handlers) brokerInForce(s *config.Server, entries []config.Entry) {
 }
 
 func (h *Handlers) backsUpContinuously(s *config.Server) bool {
-	scope := setting.BackupScope.Of(s)
-	if scope == setting.ScopeAuto {
+	scope := config.BackupScope.Of(s)
+	if scope == config.ScopeAuto {
 		scope = h.BackupScope()
 	}
-	return scope != setting.ScopeTiered
+	return scope != config.ScopeTiered
 }
 
 // derivedDefaults returns the values of the broker's keys that follow from other keys, unless they are set.

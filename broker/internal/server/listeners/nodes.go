@@ -8,7 +8,7 @@ import (
 	"strconv"
 
 	"gregor/broker/internal/core/cluster"
-	"gregor/internal/config/setting"
+	"gregor/internal/config"
 	"gregor/wire"
 )
 
@@ -70,7 +70,7 @@ func (s *Set) advertised(conn *wire.ConnInfo) (host string, port int32) {
 	if host, port = splitAddr(conn.Local); l.ipv6 != nil {
 		host, port = splitAddr(l.addr)
 	}
-	if setting.AdvertiseLocalhost.Of(s.initial) && viaPublishedPort(ipOf(conn.Local), ipOf(conn.Remote), s.gateways()) {
+	if config.AdvertiseLocalhost.Of(s.initial) && viaPublishedPort(ipOf(conn.Local), ipOf(conn.Remote), s.gateways()) {
 		host = "localhost"
 	}
 	name := s.kerberosHost(l)

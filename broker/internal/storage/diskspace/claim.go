@@ -6,7 +6,7 @@ import (
 	"slices"
 	"time"
 
-	"gregor/internal/config/setting"
+	"gregor/internal/config"
 	"gregor/internal/invariants"
 	"gregor/internal/limits/backoff"
 	"gregor/log/diskroom"
@@ -32,7 +32,7 @@ func (d *disk) RejectsProducers() bool { return d.stopped.Load() != nil }
 
 // Hold implements diskroom.Account.
 func (d *disk) Hold(bytes int64, remove func()) diskroom.Entry {
-	if remove == nil && setting.DiskCapacity.Of(d.guard.Settings()) > 0 {
+	if remove == nil && config.DiskCapacity.Of(d.guard.Settings()) > 0 {
 		return diskroom.Unlimited{} // these files have no names, so that limit does not count them
 	}
 	h := &hold{disk: d, bytes: bytes, remove: remove}

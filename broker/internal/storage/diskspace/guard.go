@@ -18,7 +18,6 @@ import (
 	"gregor/broker/internal/replication/replica"
 	"gregor/broker/internal/storage/maintenance"
 	"gregor/internal/config"
-	"gregor/internal/config/setting"
 	"gregor/log"
 	"gregor/log/diskroom"
 	"gregor/log/vfs"
@@ -91,7 +90,7 @@ func (g *Guard) AccountOf(path string) diskroom.Account {
 			break
 		}
 	}
-	if setting.DiskCapacity.Of(g.Settings()) > 0 {
+	if config.DiskCapacity.Of(g.Settings()) > 0 {
 		return diskroom.Unlimited{} // the accounts are those of the log directories alone
 	}
 	if device, known := DeviceOf(g.FS, path); known && g.byDevice[device] != nil {
@@ -272,7 +271,7 @@ func (d *disk) round(ctx context.Context) (alert bool) {
 	return alert || d.stopped.Load() != nil || a.usage.Free < a.marks.delete
 }
 
-func (g *Guard) offloads() bool { return setting.Tiering.Of(g.Settings()) }
+func (g *Guard) offloads() bool { return g.Settings().Tiering }
 
 // After each round, the goroutine sleeps for restFactor times the round's duration, but not beyond its interval.
 const restFactor = 4

@@ -7,7 +7,7 @@ import (
 	"time"
 
 	"gregor/broker/internal/replication/replica"
-	"gregor/internal/config/setting"
+	"gregor/internal/config"
 	"gregor/log"
 )
 
@@ -31,7 +31,7 @@ type overhang struct {
 
 // overhanging returns the replicas that can have an overhang.
 func (d *disk) overhanging() []*replica.Partition {
-	if setting.DiskCapacity.Of(d.guard.Settings()) > 0 || !isXFS(d.dirs[0]) { // a capacity goes by the sizes of files
+	if config.DiskCapacity.Of(d.guard.Settings()) > 0 || !isXFS(d.dirs[0]) { // a capacity goes by the sizes of files
 		return nil
 	}
 	return d.partitions()

@@ -6,7 +6,6 @@ import (
 
 	"gregor/broker/internal/replication/replica"
 	"gregor/internal/config"
-	"gregor/internal/config/setting"
 	"gregor/log"
 )
 
@@ -16,7 +15,7 @@ import (
 // deleting another would also delete all that is in the remote store.
 func expendable(t *replica.Topic, conf *config.Topic) bool {
 	return !t.Internal && conf.CleanupPolicy.Delete && !conf.CleanupPolicy.Compact && !conf.Restoring &&
-		!setting.RemoteStorageEnable.Of(conf)
+		!conf.RemoteStorageEnable
 }
 
 // earlyLimits returns the retention that deletes all of p that may go to free disk space. It ignores the schedule.

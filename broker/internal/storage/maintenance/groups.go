@@ -44,7 +44,7 @@ func (m *Manager) SetGroups(g Groups) { m.groups = g }
 
 // holds returns the hold of each group that conf names.
 func (m *Manager) holds(p *replica.Partition, conf *config.Topic) (holds []Hold) {
-	for _, group := range conf.RetentionGroups() {
+	for _, group := range conf.RetentionGroups {
 		h := m.groups.Hold(p, group)
 		if missing := p.Log.FirstMissing(0); h.Basis == OffsetKnown && h.From >= missing {
 			h.From, h.Basis = missing, OffsetAtLoss

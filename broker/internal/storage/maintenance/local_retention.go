@@ -9,7 +9,6 @@ import (
 
 	"gregor/broker/internal/replication/replica"
 	"gregor/internal/config"
-	"gregor/internal/config/setting"
 	"gregor/log"
 )
 
@@ -40,12 +39,12 @@ func hasRemoteOnly(p *replica.Partition) bool {
 
 // offloads reports whether copied segments of a topic may leave the disk.
 func (m *Manager) offloads(conf *config.Topic) bool {
-	return m.copied != nil && setting.RemoteStorageEnable.Of(conf)
+	return m.copied != nil && conf.RemoteStorageEnable
 }
 
 // expiresRemote reports whether tiered storage moves the log start of a topic past its remote records.
 func (m *Manager) expiresRemote(conf *config.Topic) bool {
-	return m.copied != nil && (setting.RemoteStorageEnable.Of(conf) || setting.RemoteDeleteOnDisable.Of(conf))
+	return m.copied != nil && (conf.RemoteStorageEnable || conf.RemoteDeleteOnDisable)
 }
 
 // retainLocal applies local retention to all partitions. With roll it also closes the active segments that are due,
@@ -58,10 +57,10 @@ func (m *Manager) retainLocal(ctx context.Context, roll bool, failures map[*repl
 			m.retentionFailed(failures, p, fmt.Errorf("offsets %d to %d are only in a remote store and cannot expire; "+
 				"set gregor.remote.url and the topic's remote.storage.enable, or give them up with gregor topic trim",
 				p.Log.StartOffset(), p.Log.Tier().LocalStart()-1))
-		case !setting.RemoteStorageEnable.Of(conf):
+		case !conf.RemoteStorageEnable:
 			m.retentionFailed(failures, p, p.Log.Tier().Unmark())
 		case m.offloads(conf):
-			m.retentionFailed(failures, p, m.expireLocal(ctx, p, conf, roll && !setting.RemoteCopyDisable.Of(conf)))
+			m.retentionFailed(failures, p, m.expireLocal(ctx, p, conf, roll && !conf.RemoteCopyDisable))
 		}
 	})
 }
@@ -128,7 +127,7 @@ const minEarlyRoll = 256 << 10
 // RollForCopy closes the active segment of a tiered partition, since only closed ones can leave the disk.
 func (m *Manager) RollForCopy(ctx context.Context, p *replica.Partition) {
 	conf := m.policies.of(p.Topic)
-	if m.offloads(conf) && !setting.RemoteCopyDisable.Of(conf) && p.Log.SegmentAt(p.Log.EndOffset()).Size() >= minEarlyRoll {
+	if m.offloads(conf) && !conf.RemoteCopyDisable && p.Log.SegmentAt(p.Log.EndOffset()).Size() >= minEarlyRoll {
 		_, err := p.Log.Tier().Expired(ctx, -1, 0, true)
 		m.reportFailure(p, err)
 	}

@@ -11,7 +11,6 @@ import (
 	"gregor/broker/internal/core/jobs"
 	"gregor/broker/internal/replication/replica"
 	"gregor/internal/config"
-	"gregor/internal/config/setting"
 	"gregor/internal/files/osfile"
 	"gregor/internal/files/spare"
 	"gregor/internal/limits/backoff"
@@ -133,10 +132,7 @@ func (m *Manager) retain(ctx context.Context) error {
 }
 
 // needsFullCheck reports whether the retention of a topic depends on state that only a check of all topics renews.
-func needsFullCheck(c *config.Topic) bool {
-	return c.RetentionSchedule != "" || len(c.RetentionGroups()) > 0 || c.AcceptsDeadLetters || c.Archive ||
-		setting.RemoteStorageEnable.Of(c) || setting.RemoteDeleteOnDisable.Of(c)
-}
+func needsFullCheck(c *config.Topic) bool { return c.RetentionUsesState }
 
 // retainAltered checks the topics of CheckRetentionOf, and returns when the files of their deleted segments are due.
 func (m *Manager) retainAltered(ctx context.Context) (nextSweep time.Time) {

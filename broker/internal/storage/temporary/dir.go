@@ -8,7 +8,6 @@ import (
 	"strings"
 
 	"gregor/internal/config"
-	"gregor/internal/config/setting"
 	"gregor/internal/meta"
 	"gregor/internal/meta/boltfile"
 	"gregor/log/vfs"
@@ -22,7 +21,7 @@ type Dir struct {
 
 // Choose picks a name for the directory. It returns nil if the broker's data is not temporary.
 func Choose(conf *config.Server) (*Dir, error) {
-	if !setting.TemporaryData.Of(conf) {
+	if !config.TemporaryData.Of(conf) {
 		return nil, nil
 	}
 	parent := os.TempDir()
@@ -38,7 +37,7 @@ func (d *Dir) Settings() config.Layer {
 	if d == nil {
 		return config.Layer{}
 	}
-	return config.Layer{Origin: setting.TemporaryData.Name, Values: map[string]string{
+	return config.Layer{Origin: config.TemporaryData.Name(), Values: map[string]string{
 		"log.dirs":                d.path,
 		"gregor.commit.log.bytes": "0", // it only saves syncs
 	}}

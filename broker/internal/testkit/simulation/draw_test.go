@@ -14,7 +14,6 @@ import (
 	"testing"
 
 	"gregor/internal/config"
-	"gregor/internal/config/setting"
 	"gregor/internal/testkit/seedtest"
 )
 
@@ -90,8 +89,8 @@ func TestEveryKeyIsDrawnOrExcused(t *testing.T) {
 	}
 	checkKeys(t, "broker", server.DescribeBroker(nil), brokerKeys(), brokerExcuses())
 	var ofTopics []config.Entry // DescribeTopic would leave out the hidden keys, which are all of gregor's own
-	for _, key := range setting.AllTopicKeys() {
-		ofTopics = append(ofTopics, config.Entry{Name: key.Name})
+	for _, key := range config.AllTopicKeys() {
+		ofTopics = append(ofTopics, config.Entry{Name: key.Name()})
 	}
 	checkKeys(t, "topic", ofTopics, topicKeys(), topicExcuses())
 }

@@ -7,14 +7,14 @@ import (
 	"testing"
 
 	"gregor/broker/internal/tiered/owner"
-	"gregor/internal/config/setting"
+	"gregor/internal/config"
 	"gregor/internal/testkit/seedtest"
 )
 
 // asBucket has a broker check the owner of its store as seldom as it does on S3.
 func asBucket(pointer any) {
 	if c, ok := pointer.(*owner.Config); ok {
-		c.Location = setting.Store{Bucket: "backup"}
+		c.Location = config.Store{Bucket: "backup"}
 	}
 }
 

@@ -9,7 +9,7 @@ import (
 	"time"
 
 	"gregor/broker/internal/tiered/objectstore"
-	"gregor/internal/config/setting"
+	"gregor/internal/config"
 	"gregor/log/diskroom"
 	"gregor/log/diskturn"
 	"gregor/log/vfs"
@@ -27,7 +27,7 @@ type Bucket struct {
 }
 
 // Open reads the files that the settings name. It does not contact the store.
-func Open(_ context.Context, c setting.Store) (*Bucket, error) {
+func Open(_ context.Context, c config.Store) (*Bucket, error) {
 	if c.Dir != "" {
 		return OpenFolder(realFS{vfs.OS()}, c.Dir), nil
 	}
@@ -50,7 +50,7 @@ func OpenFolder(fsys vfs.FS, dir string) *Bucket {
 	b := &Bucket{Store: &folder{fs: fsys, root: dir}, above: map[string]objectstore.Store{}, close: func() {}}
 	for dir != filepath.Dir(dir) {
 		dir = filepath.Dir(dir)
-		b.above[setting.Store{Dir: dir}.String()] = &folder{fs: fsys, root: dir}
+		b.above[config.Store{Dir: dir}.String()] = &folder{fs: fsys, root: dir}
 	}
 	return b
 }

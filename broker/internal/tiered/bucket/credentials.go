@@ -13,7 +13,7 @@ import (
 
 	"github.com/minio/minio-go/v7/pkg/credentials"
 
-	"gregor/internal/config/setting"
+	"gregor/internal/config"
 	"gregor/internal/files/textfile"
 )
 
@@ -21,7 +21,7 @@ import (
 const tokenAttempts = 3
 
 // credentialsOf uses exactly one source. A chain would hide a mistake by falling back to the machine's role.
-func credentialsOf(c setting.Store, keys *accessKeys) (*credentials.Credentials, error) {
+func credentialsOf(c config.Store, keys *accessKeys) (*credentials.Credentials, error) {
 	if c.Credentials == "instance" {
 		return credentials.New(checkedRole{instanceRole(c.Region)}), nil
 	}
@@ -29,7 +29,7 @@ func credentialsOf(c setting.Store, keys *accessKeys) (*credentials.Credentials,
 	return credentials.New(keys), keys.err
 }
 
-func readKeys(c setting.Store) (credentials.Value, error) {
+func readKeys(c config.Store) (credentials.Value, error) {
 	switch {
 	case c.AccessKeyID != "":
 		return credentials.Value{AccessKeyID: c.AccessKeyID, SecretAccessKey: c.SecretAccessKey,

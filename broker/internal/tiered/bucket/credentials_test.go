@@ -14,7 +14,7 @@ import (
 	"github.com/minio/minio-go/v7/pkg/credentials"
 
 	"gregor/broker/internal/tiered/objectstore"
-	"gregor/internal/config/setting"
+	"gregor/internal/config"
 )
 
 // clearEnvironment keeps the tests away from the credentials and the metadata services of the machine.
@@ -35,11 +35,11 @@ func wantCredentials(t *testing.T, source *credentials.Credentials, id any) {
 
 func TestCredentialsFromEnvironment(t *testing.T) {
 	clearEnvironment(t)
-	_, err := credentialsOf(setting.Store{}, new(accessKeys))
+	_, err := credentialsOf(config.Store{}, new(accessKeys))
 	wantError(t, err, objectstore.ErrRejected)
 	t.Setenv("AWS_ACCESS_KEY_ID", "id")
 	t.Setenv("AWS_SECRET_ACCESS_KEY", "s/e+c=\n")
-	source, err := credentialsOf(setting.Store{}, new(accessKeys))
+	source, err := credentialsOf(config.Store{}, new(accessKeys))
 	must(t, err)
 	wantCredentials(t, source, "id")
 }
@@ -47,7 +47,7 @@ func TestCredentialsFromEnvironment(t *testing.T) {
 func TestCredentialsFileRotates(t *testing.T) {
 	clearEnvironment(t)
 	path := filepath.Join(t.TempDir(), "credentials")
-	store, keys := setting.Store{CredentialsFile: path}, new(accessKeys)
+	store, keys := config.Store{CredentialsFile: path}, new(accessKeys)
 	source, err := credentialsOf(store, keys)
 	wantError(t, err, objectstore.ErrRejected)
 	for id, text := range []string{
@@ -129,7 +129,7 @@ func TestWrongRoleIsNoOutage(t *testing.T) {
 		if endpoint := instanceRole("").Endpoint; endpoint != mock {
 			t.Fatalf("the endpoint is %q, not the mock", endpoint)
 		}
-		_, err := read(t, open(t, setting.Store{Endpoint: mock, Bucket: "tier", Credentials: "instance"}), "a", 0, -1)
+		_, err := read(t, open(t, config.Store{Endpoint: mock, Bucket: "tier", Credentials: "instance"}), "a", 0, -1)
 		if objectstore.IsOutage(err) == c.refused || !strings.Contains(fmt.Sprint(err), "role") {
 			t.Errorf("%+v: %v", c, err)
 		}

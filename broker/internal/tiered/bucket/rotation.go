@@ -10,7 +10,6 @@ import (
 	"gregor/broker/internal/core/filewatch"
 	"gregor/broker/internal/core/jobs"
 	"gregor/internal/config"
-	"gregor/internal/config/setting"
 )
 
 // Source returns the bucket's ca.file and keys, for the watcher. The keys are in a credentials file or in the current
@@ -18,7 +17,7 @@ import (
 func (b *Bucket) Source(settings func() *config.Server) filewatch.Source {
 	return filewatch.Source{
 		Files: func() []string {
-			c := setting.RemoteStore.Of(settings())
+			c := settings().RemoteStore
 			return append(settings().SecretFiles(), c.CredentialsFile, c.CAFile)
 		},
 		Reload: func() error {
@@ -26,7 +25,7 @@ func (b *Bucket) Source(settings func() *config.Server) filewatch.Source {
 				return nil
 			}
 			err := b.s3.transport.reload()
-			if c := setting.RemoteStore.Of(settings()); c.Credentials != "instance" {
+			if c := settings().RemoteStore; c.Credentials != "instance" {
 				err = errors.Join(err, b.s3.keys.reload(c))
 			}
 			return err
@@ -53,7 +52,7 @@ type accessKeys struct {
 	err   error // why there have never been any keys, which each request reports
 }
 
-func (k *accessKeys) reload(c setting.Store) error {
+func (k *accessKeys) reload(c config.Store) error {
 	value, err := readKeys(c)
 	k.mu.Lock()
 	defer k.mu.Unlock()

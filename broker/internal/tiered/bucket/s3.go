@@ -16,7 +16,7 @@ import (
 	"github.com/minio/minio-go/v7/pkg/s3utils"
 
 	"gregor/broker/internal/tiered/objectstore"
-	"gregor/internal/config/setting"
+	"gregor/internal/config"
 	"gregor/internal/login/lockout"
 )
 
@@ -35,7 +35,7 @@ type s3 struct {
 }
 
 // openS3 leaves mistakes in the plugin's keys to each request, because earlier releases started with those keys.
-func openS3(c setting.Store) (*s3, error) {
+func openS3(c config.Store) (*s3, error) {
 	if err := s3utils.CheckValidBucketName(c.Bucket); err != nil && !c.FromPlugin {
 		return nil, rejected("%w", err)
 	}

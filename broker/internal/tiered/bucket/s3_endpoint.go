@@ -11,14 +11,14 @@ import (
 	"github.com/minio/minio-go/v7/pkg/s3utils"
 	"github.com/minio/minio-go/v7/pkg/signer"
 
-	"gregor/internal/config/setting"
+	"gregor/internal/config"
 )
 
 const defaultRegion = "us-east-1"
 
 // newClient undoes two habits of minio-go, which replaces the host of an AWS endpoint by one from its own table. It
 // takes the dual-stack host even if another was named, and that of us-east-1 for a region that it does not know.
-func newClient(c setting.Store, keys *credentials.Credentials, transport http.RoundTripper) (*minio.Core, error) {
+func newClient(c config.Store, keys *credentials.Credentials, transport http.RoundTripper) (*minio.Core, error) {
 	endpoint, err := url.Parse(cmp.Or(c.Endpoint, "https://s3.amazonaws.com"))
 	if err != nil {
 		return nil, err

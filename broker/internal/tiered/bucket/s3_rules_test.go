@@ -13,7 +13,7 @@ import (
 	"github.com/minio/minio-go/v7/pkg/signer"
 
 	"gregor/broker/internal/tiered/objectstore"
-	"gregor/internal/config/setting"
+	"gregor/internal/config"
 )
 
 func fail(w http.ResponseWriter, status int, code string) {
@@ -97,7 +97,7 @@ func TestAWSHosts(t *testing.T) {
 		synctest.Test(t, func(t *testing.T) { // the time is part of a signature
 			var sent recorder
 			keys := credentials.NewStaticV4("id", "secret", "")
-			client, err := newClient(setting.Store{Endpoint: c.endpoint, Region: c.region}, keys, &sent)
+			client, err := newClient(config.Store{Endpoint: c.endpoint, Region: c.region}, keys, &sent)
 			must(t, err)
 			must(t, client.RemoveObject(t.Context(), "tier", "a", minio.RemoveObjectOptions{}))
 			signed := signer.SignV4(*sent.last.Clone(t.Context()), "id", "secret", "", c.region)

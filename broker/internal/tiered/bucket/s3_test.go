@@ -23,7 +23,6 @@ import (
 
 	"gregor/broker/internal/tiered/objectstore"
 	"gregor/internal/config"
-	"gregor/internal/config/setting"
 	"gregor/internal/testkit/certtest"
 )
 
@@ -33,18 +32,18 @@ func fakeS3(t *testing.T) http.HandlerFunc {
 	return gofakes3.New(backend).Server().ServeHTTP
 }
 
-func settings(endpoint string) setting.Store {
-	return setting.Store{Endpoint: endpoint, Bucket: "tier", Prefix: "eu/prod/", AccessKeyID: "id",
+func settings(endpoint string) config.Store {
+	return config.Store{Endpoint: endpoint, Bucket: "tier", Prefix: "eu/prod/", AccessKeyID: "id",
 		SecretAccessKey: "secret-key", SessionToken: "secret-token"}
 }
 
-func serve(t *testing.T, handler http.HandlerFunc) setting.Store {
+func serve(t *testing.T, handler http.HandlerFunc) config.Store {
 	server := httptest.NewServer(handler)
 	t.Cleanup(server.Close)
 	return settings(server.URL)
 }
 
-func open(t *testing.T, c setting.Store) *Bucket {
+func open(t *testing.T, c config.Store) *Bucket {
 	b, err := Open(t.Context(), c)
 	must(t, err)
 	t.Cleanup(b.Close)

@@ -11,7 +11,7 @@ import (
 	"time"
 
 	"gregor/broker/internal/tiered/objectstore"
-	"gregor/internal/config/setting"
+	"gregor/internal/config"
 	"gregor/internal/limits/backoff"
 	"gregor/internal/meta"
 )
@@ -27,7 +27,7 @@ const (
 // Config is what a Guard uses.
 type Config struct {
 	Store     objectstore.Store
-	Location  setting.Store
+	Location  config.Store
 	Tree      meta.Tree
 	ClusterID string
 	NodeID    int32

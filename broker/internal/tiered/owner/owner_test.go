@@ -19,7 +19,7 @@ import (
 	"gregor/broker/internal/tiered/bucket"
 	"gregor/broker/internal/tiered/layout"
 	"gregor/broker/internal/tiered/objectstore"
-	"gregor/internal/config/setting"
+	"gregor/internal/config"
 	"gregor/internal/meta"
 	"gregor/log/vfs"
 )
@@ -29,7 +29,7 @@ func newCluster(t *testing.T, store objectstore.Store) Config {
 	tree, err := meta.OpenLocal(filepath.Join(t.TempDir(), "meta.db"))
 	must(t, err)
 	t.Cleanup(func() { tree.Close() })
-	return Config{Store: store, Tree: tree, ClusterID: "copied", Location: setting.Store{Dir: "/tier"},
+	return Config{Store: store, Tree: tree, ClusterID: "copied", Location: config.Store{Dir: "/tier"},
 		Logger: slog.New(slog.DiscardHandler)}
 }
 

@@ -3,7 +3,7 @@ package owner
 import (
 	"time"
 
-	"gregor/internal/config/setting"
+	"gregor/internal/config"
 )
 
 // schedule says how often a Guard reads and writes its objects.
@@ -20,7 +20,7 @@ type schedule struct {
 
 // scheduleFor saves requests and object versions in a bucket, where they cost money. A folder is checked around every
 // call, because it can be unmounted at any time.
-func scheduleFor(location setting.Store) schedule {
+func scheduleFor(location config.Store) schedule {
 	if location.Dir != "" {
 		return schedule{quietRaise: 30 * time.Second, objection: 3 * tick}
 	}

@@ -14,7 +14,7 @@ import (
 	"gregor/broker/internal/testkit/memstore"
 	"gregor/broker/internal/tiered/layout"
 	"gregor/broker/internal/tiered/objectstore"
-	"gregor/internal/config/setting"
+	"gregor/internal/config"
 )
 
 // withBucket runs a test on virtual time, with the schedule of a bucket.
@@ -22,7 +22,7 @@ func withBucket(t *testing.T, test func(*testing.T, Config, *memstore.Store)) {
 	synctest.Test(t, func(t *testing.T) {
 		store := memstore.New()
 		c := newCluster(t, store)
-		c.Location = setting.Store{Bucket: "tier"}
+		c.Location = config.Store{Bucket: "tier"}
 		test(t, c, store)
 	})
 }

@@ -7,7 +7,7 @@ import (
 	"time"
 
 	"gregor/broker/internal/tiered/objectstore"
-	"gregor/internal/config/setting"
+	"gregor/internal/config"
 	"gregor/internal/limits/backoff"
 )
 
@@ -27,7 +27,7 @@ type Ownership struct {
 }
 
 // Inspect only reads the store.
-func Inspect(ctx context.Context, store objectstore.Store, location setting.Store) (Ownership, error) {
+func Inspect(ctx context.Context, store objectstore.Store, location config.Store) (Ownership, error) {
 	data, err := objectstore.ReadAll(ctx, store, Key, maxObjectBytes)
 	if err != nil && !errors.Is(err, objectstore.ErrNotFound) {
 		return Ownership{}, err

@@ -10,7 +10,7 @@ import (
 	"time"
 
 	"gregor/broker/internal/testkit/memstore"
-	"gregor/internal/config/setting"
+	"gregor/internal/config"
 	"gregor/log/vfs/faultfs"
 )
 
@@ -124,7 +124,7 @@ func TestReadsGoOnWhenTheDiskFails(t *testing.T) {
 
 func TestFetchRateLimit(t *testing.T) {
 	run(t, func(f *fixture) {
-		f.configure(map[string]string{setting.RemoteFetchBytesPerSecond.Name: "131072"})
+		f.configure(map[string]string{config.RemoteFetchBytesPerSecond.Name(): "131072"})
 		began := time.Now()
 		f.must(f.readAll(f.upload(4, batches(30), nil)))
 		if took := time.Since(began); took < 25*time.Second || took > 35*time.Second {

@@ -21,7 +21,6 @@ import (
 	"gregor/broker/internal/tiered/layout/layouttest"
 	"gregor/broker/internal/tiered/objectstore"
 	"gregor/internal/config"
-	"gregor/internal/config/setting"
 	"gregor/log/batch"
 	"gregor/log/diskroom"
 	"gregor/log/vfs"
@@ -188,7 +187,7 @@ func (f *fixture) readAll(p *partition) (err error) {
 }
 
 func (f *fixture) configure(values map[string]string) {
-	smallCache := config.Layer{Values: map[string]string{setting.RemoteCacheBytes.Name: "1048576"}}
+	smallCache := config.Layer{Values: map[string]string{config.RemoteCacheBytes.Name(): "1048576"}}
 	settings, _, err := config.NewServer(config.Layer{Values: values}, smallCache)
 	f.must(err)
 	f.settings = *settings

@@ -8,7 +8,7 @@ import (
 
 	"gregor/broker/internal/replication/replica"
 	"gregor/broker/internal/tiered/objectstore"
-	"gregor/internal/config/setting"
+	"gregor/internal/config"
 	"gregor/log"
 )
 
@@ -66,7 +66,7 @@ type loads struct {
 	endTick context.CancelFunc
 }
 
-func (r *Reader) threads() int { return setting.RemoteReaderThreads.Of(r.config.Settings()) }
+func (r *Reader) threads() int { return config.RemoteReaderThreads.Of(r.config.Settings()) }
 
 func (r *Reader) hasThread(k kind) bool { return r.loads.running[k] < r.threads() }
 
@@ -91,7 +91,7 @@ func (r *Reader) demand(l *load) error {
 		if i := slices.Index(r.loads.ahead, l); i >= 0 {
 			r.loads.ahead, r.loads.queue = slices.Delete(r.loads.ahead, i, i+1), append(r.loads.queue, l)
 		}
-	case len(r.loads.queue) >= setting.RemoteReaderMaxPending.Of(r.config.Settings()):
+	case len(r.loads.queue) >= config.RemoteReaderMaxPending.Of(r.config.Settings()):
 		return r.retryLater(errQueueFull)
 	default:
 		r.register(l)

@@ -17,7 +17,6 @@ import (
 	"gregor/broker/internal/tiered/layout"
 	"gregor/broker/internal/tiered/objectstore"
 	"gregor/internal/config"
-	"gregor/internal/config/setting"
 	"gregor/internal/files/osfile"
 	"gregor/internal/limits/lru"
 	"gregor/internal/limits/throttle"
@@ -98,7 +97,7 @@ func New(c Config) *Reader {
 		space:    newSpace(c),
 		indexes:  lru.New[key, *index](memoryBytes(c.Settings())),
 		aborted:  lru.New[key, []log.AbortedTxn](memoryBytes(c.Settings())),
-		throttle: throttle.New(func() int64 { return setting.RemoteFetchBytesPerSecond.Of(c.Settings()) }, 2, time.Second),
+		throttle: throttle.New(func() int64 { return config.RemoteFetchBytesPerSecond.Of(c.Settings()) }, 2, time.Second),
 		buffers:  sync.Pool{New: func() any { return new([bufferBytes]byte) }},
 		searches: make(chan struct{}, maxSearches),
 		busy:     make(log.Signal, 1),

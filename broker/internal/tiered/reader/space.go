@@ -11,7 +11,7 @@ import (
 	"time"
 
 	"gregor/broker/internal/core/loglimit"
-	"gregor/internal/config/setting"
+	"gregor/internal/config"
 	"gregor/log/diskroom"
 	"gregor/log/vfs"
 )
@@ -57,7 +57,7 @@ func (s *space) chunkBytes() int64 { return min(s.capacity()/minChunks, maxChunk
 func (s *space) measure() {
 	usage, err := s.config.FS.Usage(s.config.Dir)
 	known := err == nil && usage.Total > 0
-	limit := setting.RemoteCacheBytes.Of(s.config.Settings())
+	limit := config.RemoteCacheBytes.Of(s.config.Settings())
 	if limit < 0 {
 		if limit = maxDefaultBytes; known {
 			limit = min(limit, usage.Total/10)

@@ -16,7 +16,6 @@ import (
 	"gregor/broker/internal/tiered/plan"
 	"gregor/broker/internal/tiered/segments"
 	"gregor/internal/config"
-	"gregor/internal/config/setting"
 	"gregor/log"
 	"gregor/log/tierlog"
 )
@@ -55,8 +54,8 @@ type role struct {
 
 func roleOf(p *replica.Partition) role {
 	l, conf := p.Leadership(), p.Topic.Config()
-	enabled := setting.RemoteStorageEnable.Of(conf)
-	return role{l.Epoch, l.IsLeader, enabled, !enabled && setting.RemoteDeleteOnDisable.Of(conf)}
+	enabled := conf.RemoteStorageEnable
+	return role{l.Epoch, l.IsLeader, enabled, !enabled && conf.RemoteDeleteOnDisable}
 }
 
 // takeChanges reports whether one of the topics that have changed has partitions to track, or had them.
@@ -72,7 +71,7 @@ func (s *Service) takeChanges() (concerned bool) {
 func needsTracking(r *replica.Partition) bool {
 	conf := r.Topic.Config()
 	return r.Log != nil &&
-		(setting.RemoteStorageEnable.Of(conf) || setting.RemoteDeleteOnDisable.Of(conf) || hasRemoteOnly(r))
+		(conf.RemoteStorageEnable || conf.RemoteDeleteOnDisable || hasRemoteOnly(r))
 }
 
 // track brings the partitions in line with the catalog. A topic that is merely not tiered keeps what it has in the
@@ -150,8 +149,8 @@ func (p *partition) Local(ctx context.Context) (plan.Local, error) {
 	l := plan.Local{
 		Segments: forecast.Segments, Stable: stored.LastStable(), Lineage: p.lineage(), Losses: stored.Losses(),
 		Start: stored.StartOffset(), LocalStart: p.LocalStart(), Now: c.Now().UnixMilli(),
-		Copy:  p.role.enabled && !c.ReadOnly && !setting.RemoteCopyDisable.Of(conf),
-		LagMs: setting.RemoteCopyLagMs.Of(conf), LagBytes: setting.RemoteCopyLagBytes.Of(conf),
+		Copy:  p.role.enabled && !c.ReadOnly && !conf.RemoteCopyDisable,
+		LagMs: conf.RemoteCopyLagMs, LagBytes: conf.RemoteCopyLagBytes,
 		Purge: p.role.purges, Retention: plan.Forever(),
 	}
 	if limits.Apply {

@@ -18,7 +18,6 @@ import (
 	"gregor/broker/internal/tiered/objectstore"
 	"gregor/broker/internal/tiered/segments"
 	"gregor/internal/config"
-	"gregor/internal/config/setting"
 	"gregor/internal/limits/pacing"
 )
 
@@ -80,7 +79,7 @@ func New(c Config) *Service {
 	s.shared = leader.Shared{
 		Store: c.Store, Settle: settle, Broker: c.NodeID, Now: c.Now, Logger: c.Logger, NeededFrom: c.NeededFrom,
 		Pace: func(ctx context.Context, wanted int) (int, error) {
-			return pacer.Take(ctx, wanted, setting.RemoteCopyBytesPerSecond.Of(c.Current()))
+			return pacer.Take(ctx, wanted, config.RemoteCopyBytesPerSecond.Of(c.Current()))
 		},
 	}
 	s.partitions.Store(new(map[*replica.Partition]*partition))
@@ -88,11 +87,11 @@ func New(c Config) *Service {
 	s.topicsChanged.Store(true)
 
 	type queue = copier.Config[*partition]
-	interval := setting.RemoteTaskInterval.Of(c.Settings)
+	interval := config.RemoteTaskInterval.Of(c.Settings)
 	build := func(step int, q queue, workers func() int) *copier.Queue[*partition] {
 		q.Interval, q.Workers = cmp.Or(q.Interval, min(interval, maxTick)), workers
-		q.Backoff = setting.RemoteRetryBackoff.Of(c.Settings)
-		q.MaxBackoff = cmp.Or(q.MaxBackoff, setting.RemoteRetryBackoffMax.Of(c.Settings))
+		q.Backoff = config.RemoteRetryBackoff.Of(c.Settings)
+		q.MaxBackoff = cmp.Or(q.MaxBackoff, config.RemoteRetryBackoffMax.Of(c.Settings))
 		q.PlanJob = s.newJob(step, nil)
 		q.StepJob = func(p *partition) *jobs.Job { return p.jobs[step] }
 		return copier.New(q)
@@ -101,12 +100,12 @@ func New(c Config) *Service {
 	s.reviews = build(reviewing, queue{Plan: s.planReviews, Step: s.review, MaxBackoff: time.Second},
 		func() int { return reviewers })
 	s.copies = build(copying, queue{Plan: s.planCopies, Step: s.copy, Progress: c.Maintenance.CheckLocalRetention},
-		func() int { return setting.RemoteCopierThreads.Of(c.Current()) })
+		func() int { return config.RemoteCopierThreads.Of(c.Current()) })
 	s.confirmations = build(confirming,
 		queue{Plan: s.planConfirmations, Step: s.confirm, Progress: c.Maintenance.CheckLocalRetention},
-		func() int { return setting.RemoteCopierThreads.Of(c.Current()) })
+		func() int { return config.RemoteCopierThreads.Of(c.Current()) })
 	s.deletions = build(deleting, queue{Plan: s.planDeletions, Step: s.delete},
-		func() int { return setting.RemoteExpirationThreads.Of(c.Current()) })
+		func() int { return config.RemoteExpirationThreads.Of(c.Current()) })
 	s.polls = build(reviewing, queue{Plan: s.poll}, one)
 	s.announcements = build(deleting, queue{Plan: s.announce, Interval: min(interval, 10*maxTick)}, one)
 	return s

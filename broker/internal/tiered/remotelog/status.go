@@ -11,7 +11,6 @@ import (
 	"gregor/broker/internal/replication/replica"
 	"gregor/broker/internal/tiered/owner"
 	"gregor/broker/internal/tiered/reader"
-	"gregor/internal/config/setting"
 	"gregor/internal/problem"
 )
 
@@ -108,7 +107,7 @@ type TopicStatus struct {
 // Topics returns all tiered topics, and their sum.
 func (r *Reporter) Topics() (topics []TopicStatus, total Usage) {
 	for _, t := range r.Catalog.Unsorted() {
-		if !setting.RemoteStorageEnable.Of(t.Config()) {
+		if !t.Config().RemoteStorageEnable {
 			continue
 		}
 		sum := TopicStatus{Name: t.Name}

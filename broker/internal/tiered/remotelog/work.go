@@ -11,7 +11,7 @@ import (
 	"gregor/broker/internal/tiered/leader"
 	"gregor/broker/internal/tiered/metastore"
 	"gregor/broker/internal/tiered/segments"
-	"gregor/internal/config/setting"
+	"gregor/internal/config"
 	"gregor/log"
 	"gregor/log/tierlog"
 )
@@ -51,7 +51,7 @@ func (s *Service) planReviews(context.Context) ([]*partition, error) {
 	}
 	return s.leaders(func(p *partition) bool {
 		return !p.session.Claimed() || p.errs[reviewing] != nil || p.reviewed != p.outline() ||
-			time.Since(p.reviewedAt) >= setting.RemoteTaskInterval.Of(s.config.Settings)
+			time.Since(p.reviewedAt) >= config.RemoteTaskInterval.Of(s.config.Settings)
 	}), nil
 }
 
@@ -168,7 +168,7 @@ func (s *Service) poll(ctx context.Context) ([]*partition, error) {
 		known := p.journal.Known()
 		waits := p.session == nil && p.role.enabled && p.newest() < p.outline().closed-1
 		if p.wanted.Swap(false) || waits || known.Err != nil || known.At.Before(p.since) ||
-			time.Since(known.At) >= setting.RemoteTaskInterval.Of(s.config.Settings) {
+			time.Since(known.At) >= config.RemoteTaskInterval.Of(s.config.Settings) {
 			journals, copied[p] = append(journals, p.journal), p.recordedBelow()
 		}
 	}

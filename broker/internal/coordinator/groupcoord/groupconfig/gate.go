@@ -5,7 +5,6 @@ import (
 
 	"gregor/broker/internal/core/kafkaerr"
 	"gregor/broker/internal/server/features"
-	"gregor/internal/config/setting"
 )
 
 // Cluster is what the cluster as a whole allows. The zero value allows everything.
@@ -44,7 +43,7 @@ func (s *Source) CheckShareGroups() error {
 func (s *Source) CheckStreamsGroups() error {
 	const instead = ", or set group.protocol=classic in the application."
 	switch {
-	case !setting.StreamsEnabled.Of(s.Server()):
+	case !s.Server().StreamsEnabled:
 		return kafkaerr.New(kerr.UnsupportedVersion, "Streams groups are off on this broker. "+
 			"Add streams to group.coordinator.rebalance.protocols"+instead)
 	case !s.cluster.hasLevel(features.StreamsVersion, 1):

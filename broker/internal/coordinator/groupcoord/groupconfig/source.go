@@ -6,7 +6,6 @@ import (
 
 	"gregor/broker/internal/core/metanode"
 	"gregor/internal/config"
-	"gregor/internal/config/setting"
 )
 
 // Source holds the configuration of every group. It is safe for concurrent use.
@@ -25,14 +24,14 @@ type group struct {
 	own      map[string]string
 	consumer config.ConsumerGroup
 	share    config.ShareGroup
-	streams  setting.StreamsGroup
+	streams  config.StreamsGroup
 	backoff  Backoff
 }
 
 // newGroup needs s.mu.
 func (s *Source) newGroup(server *config.Server, own map[string]string) *group {
 	g := &group{
-		own, server.ConsumerGroup(own), server.ShareGroup(own), setting.StreamsGroups.Of(server)(own), readBackoff(own),
+		own, server.ConsumerGroup(own), server.ShareGroup(own), server.StreamsGroup(own), readBackoff(own),
 	}
 	if s.earliest && own["share.auto.offset.reset"] == "" {
 		g.share.Reset = config.OffsetReset{Strategy: config.ResetEarliest}
@@ -67,7 +66,7 @@ func (s *Source) HasOffsetReset(groupID string) bool {
 }
 
 // Streams is like Consumer for a streams group.
-func (s *Source) Streams(groupID string) *setting.StreamsGroup { return &s.find(groupID).streams }
+func (s *Source) Streams(groupID string) *config.StreamsGroup { return &s.find(groupID).streams }
 
 // ShareAndCopier is Share with the value of metanode.CopierKey, which may be empty. It reads both at once, so that one
 // user's topic is never paired with another's rights.

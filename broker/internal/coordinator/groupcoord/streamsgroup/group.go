@@ -10,7 +10,7 @@ import (
 	"gregor/broker/internal/coordinator/groupcoord/memberset"
 	"gregor/broker/internal/coordinator/groupcoord/task"
 	"gregor/broker/internal/coordinator/groupcoord/topology"
-	"gregor/internal/config/setting"
+	"gregor/internal/config"
 )
 
 // Environment is what a group needs to know of the broker. Its methods must not block.
@@ -26,7 +26,7 @@ type Environment interface {
 }
 
 // Settings is the configuration of one group.
-type Settings setting.StreamsGroup
+type Settings config.StreamsGroup
 
 // initialEpoch is the group epoch and the assignment epoch of a group that has not stored them yet.
 const initialEpoch = 1

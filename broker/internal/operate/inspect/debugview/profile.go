@@ -12,7 +12,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 
 	"gregor/broker/internal/core/kafkaerr"
-	"gregor/internal/config/setting"
+	"gregor/internal/config"
 	"gregor/internal/limits/backoff"
 	"gregor/internal/protocol"
 )
@@ -24,9 +24,9 @@ const mutexFraction = 10
 func IsSampled(name string) bool { return name == "cpu" || name == "mutex" }
 
 func (c Config) profile(ctx context.Context, r protocol.ProfileRequest) ([]byte, error) {
-	if !setting.Profiling.Of(c.Settings()) {
+	if !config.Profiling.Of(c.Settings()) {
 		return nil, kafkaerr.New(kerr.PolicyViolation,
-			"profiling is off; turn it on with: gregor config set %s=true", setting.Profiling.Name)
+			"profiling is off; turn it on with: gregor config set %s=true", config.Profiling.Name())
 	}
 	if err := check(r); err != nil {
 		return nil, err

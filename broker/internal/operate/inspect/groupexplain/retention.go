@@ -36,7 +36,7 @@ func (r retained) plus(o retained) retained {
 // topicsKeptFor returns the topics that name a group in gregor.retention.groups.
 func (c Config) topicsKeptFor(group string) (topics []*replica.Topic) {
 	for _, t := range c.Catalog.Unsorted() {
-		if slices.Contains(t.Config().RetentionGroups(), group) {
+		if slices.Contains(t.Config().RetentionGroups, group) {
 			topics = append(topics, t)
 		}
 	}

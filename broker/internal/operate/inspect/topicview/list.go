@@ -255,7 +255,7 @@ func (l *local) row(req api.Request, view *cluster.Snapshot, t *replica.Topic) T
 		conf := t.Config()
 		limits := maintenance.Limits(conf)
 		row.Retention = &Retention{Millis: limits.Ms, Bytes: limits.Bytes, Compact: conf.CleanupPolicy.Compact}
-		row.Retention.Groups = conf.RetentionGroups()
+		row.Retention.Groups = conf.RetentionGroups
 	}
 	return row
 }

@@ -18,7 +18,6 @@ import (
 	"gregor/broker/internal/core/relay"
 	"gregor/broker/internal/operate/inspect/listing"
 	"gregor/broker/internal/replication/replica"
-	"gregor/internal/config/setting"
 )
 
 // Partition is a row of the list of a topic's partitions.
@@ -183,7 +182,7 @@ func (l *local) findPartitions(req api.Request, s partitionSet) (partitions []*r
 	if s.IfKnown && errors.Is(err, kerr.UnknownTopicOrPartition) {
 		return nil, nil
 	}
-	if err != nil || s.IfTiered && !setting.RemoteStorageEnable.Of(t.Config()) {
+	if err != nil || s.IfTiered && !t.Config().RemoteStorageEnable {
 		return nil, err
 	}
 	all := t.Announced()
@@ -215,7 +214,7 @@ func (l *local) partitions(_ context.Context, req api.Request, s partitionSet) (
 				Read:  conf.Readable == nil || conf.Readable.Has(p.Index),
 			}
 		}
-		if log := rows[i].Log; log != nil && setting.RemoteStorageEnable.Of(conf) {
+		if log := rows[i].Log; log != nil && conf.RemoteStorageEnable {
 			log.Remote, _ = l.remote(p) // Explain gives the cause, to those who may see the settings
 		}
 	}

@@ -14,7 +14,6 @@ import (
 	"gregor/broker/internal/operate/inspect/configview"
 	"gregor/broker/internal/replication/replica"
 	"gregor/broker/internal/storage/maintenance"
-	"gregor/internal/config/setting"
 	"gregor/internal/problem/advice"
 	"gregor/internal/protocol"
 	"gregor/log"
@@ -35,7 +34,7 @@ func (l *local) segments(ctx context.Context, req api.Request, s partitionSet) (
 		return nil, kafkaerr.New(kerr.InvalidRequest, "%d partitions cannot be explained at once; name at most %d",
 			len(partitions), MaxExplained)
 	}
-	if len(partitions[0].Topic.Config().RetentionGroups()) > 0 {
+	if len(partitions[0].Topic.Config().RetentionGroups) > 0 {
 		brief, cancel := context.WithTimeout(ctx, relay.GatherTimeout/2) // the asking broker must still get its answer
 		l.Groups.Refresh(brief)
 		cancel()
@@ -88,7 +87,7 @@ func (l *local) plan(
 		n.addDelivery(&plan, status)
 	}
 	plan.Segments, plan.Deleted = n.listSegments(limit), n.listDeleted(limit)
-	if setting.RemoteStorageEnable.Of(f.Config) {
+	if f.Config.RemoteStorageEnable {
 		l.addTiering(&plan, p, &n)
 	}
 	for _, s := range f.Segments {

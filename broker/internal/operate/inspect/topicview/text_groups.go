@@ -6,7 +6,6 @@ import (
 
 	"gregor/broker/internal/core/prose"
 	"gregor/broker/internal/storage/maintenance"
-	"gregor/internal/config/setting"
 	"gregor/internal/protocol"
 )
 
@@ -16,12 +15,12 @@ func (n *narrator) addHolds(p *protocol.PartitionPlan, logStart int64) {
 		return
 	}
 	p.Policy = append(p.Policy, fmt.Sprintf("No record expires before it is finished by %s (gregor.retention.groups).",
-		nameGroups(n.Config.RetentionGroups())))
+		nameGroups(n.Config.RetentionGroups)))
 	for _, h := range n.Holds {
 		if bytes := n.HeldBytes(h); bytes > 0 {
 			warn(p, "Group %s holds %s beyond the retention, because %s.", prose.Quote(h.Group), prose.Bytes(bytes), whyHeld(h))
 		}
-		if setting.RemoteStorageEnable.Of(n.Config) && max(h.From, logStart) < n.Segments[0].Base {
+		if n.Config.RemoteStorageEnable && max(h.From, logStart) < n.Segments[0].Base {
 			p.Summary = append(p.Summary, fmt.Sprintf("Group %s holds records in the remote store, because %s.",
 				prose.Quote(h.Group), whyHeld(h)))
 		}

@@ -7,7 +7,6 @@ import (
 
 	"gregor/broker/internal/core/prose"
 	"gregor/broker/internal/storage/maintenance"
-	"gregor/internal/config/setting"
 	"gregor/internal/problem/advice"
 	"gregor/internal/protocol"
 	"gregor/internal/protocol/topickey"
@@ -129,7 +128,7 @@ func (n *narrator) nextDeletion() string {
 		}
 		return fmt.Sprintf("The next retention check %s, and deletes %s with %s.",
 			when, prose.Count(due, "segment"), prose.Bytes(bytes))
-	case setting.RemoteStorageEnable.Of(n.Config): // the oldest segment may not be a local one
+	case n.Config.RemoteStorageEnable: // the oldest segment may not be a local one
 		return ""
 	case oldest.Verdict == log.KeepEmpty:
 		return "There are no records."

@@ -7,7 +7,6 @@ import (
 	"gregor/broker/internal/core/prose"
 	"gregor/broker/internal/replication/replica"
 	"gregor/broker/internal/tiered/remotelog"
-	"gregor/internal/config/setting"
 	"gregor/internal/protocol"
 )
 
@@ -60,7 +59,7 @@ func (n *narrator) tieringPolicy() (sentences []string) {
 	}
 	c := n.Config
 	switch {
-	case setting.RemoteCopyDisable.Of(c):
+	case c.RemoteCopyDisable:
 		say("remote.log.copy.disable", "No more segments are copied to the remote store")
 	case c.SegmentBytes < smallSegment:
 		say("segment.bytes", "Segments of "+prose.Bytes(int64(c.SegmentBytes))+" cause many requests to the store; "+

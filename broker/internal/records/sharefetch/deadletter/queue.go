@@ -160,7 +160,7 @@ func (q *Queue) writeSome(ctx context.Context, letters []sharepartition.DeadLett
 		source:     source.Partition(q.key.Partition),
 		letters:    letters,
 		copy:       settings.CopyDeadLetters,
-		mustCopy:   slices.Contains(source.Config().RetentionGroups(), q.key.Group),
+		mustCopy:   slices.Contains(source.Config().RetentionGroups, q.key.Group),
 		delayed:    target.Topic.Config().Delivery.To != "",
 		timestamp:  w.config.Now().UnixMilli(),
 		maxBytes:   int(target.Topic.Config().MaxMessageBytes),

@@ -1,4 +1,4 @@
-package setting
+package config
 
 // The capabilities that a topic's settings can need of a broker, which registers them; see meta.BrokerNode.
 const (

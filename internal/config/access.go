@@ -1,16 +1,10 @@
-package setting
+package config
 
 import (
 	"math"
 	"slices"
 	"strconv"
 	"strings"
-)
-
-// What package config has for package protection.
-const (
-	// AccessKeys are the broker keys that have a bearing on access.
-	AccessKeys Derived[[]AccessKey] = "access keys"
 )
 
 // AccessKey is a broker key with its declaration.
