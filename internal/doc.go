@@ -23,17 +23,6 @@
 //	admin/queues           sets up a job queue, and replays its dead letters
 //	admin/inventory        the kinds of state that an application has, and what each way of moving it carries
 //
-// These have types that log and wire share only with the broker:
-//
-//	logapi/mirrorlog   a log that copies its records from another cluster
-//	logapi/tierlog     a log whose oldest records are only in a remote store
-//	logapi/erasure     takes deleted records out of segments that stay
-//	logapi/kept        the files in which a partition keeps records that have left its log
-//	logapi/recordhook  a look at each key and value while a batch is checked
-//	logapi/diskturn    makes bulk work yield to the writes that acknowledgements wait for
-//	logapi/diskroom    gives the broker's own work the disk space that producers do not need
-//	logapi/deferred    leaves the sync of an append to the connection
-//
 // For logins, read the first two, and then what they build on:
 //
 //	login/clientauth          builds a client's SASL login

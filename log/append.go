@@ -8,7 +8,6 @@ import (
 
 	"gregor/internal/files/osfile"
 	"gregor/log/batch"
-	"gregor/log/mirrorlog"
 	"gregor/log/producer"
 )
 
@@ -55,7 +54,7 @@ func (l *Log) appendBatch(b []byte, h batch.Header, leaderEpoch int32, mode appe
 	if len(b) != h.Size() {
 		return Appended{}, fmt.Errorf("appending %d bytes as a batch of %d: %w", len(b), h.Size(), batch.ErrInvalid)
 	}
-	if h.ProducerID == mirrorlog.ResetProducerID {
+	if h.ProducerID == batch.ResetProducerID {
 		return Appended{}, fmt.Errorf("producer id %d is reserved: %w", h.ProducerID, batch.ErrInvalid)
 	}
 	h.LeaderEpoch = leaderEpoch

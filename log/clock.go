@@ -27,7 +27,7 @@ func (l *Log) Tick() error {
 		l.markDirty()
 	}
 	if hintsDue {
-		l.saveHints()
+		l.SaveHints()
 	}
 	return err
 }

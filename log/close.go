@@ -7,7 +7,7 @@ import (
 // Close syncs the log, writes the indexes and the producer snapshot, and closes the files. Slices stay readable until
 // they are released. An error means that the sync failed, so the stop was not clean. A second Close does nothing.
 func (l *Log) Close() error {
-	l.checkTxnIndexes()
+	l.CheckTxnIndexes()
 	l.files.Lock()
 	defer l.files.Unlock()
 	l.stopRebuild()

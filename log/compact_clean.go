@@ -15,7 +15,7 @@ import (
 	"gregor/log/diskroom"
 	"gregor/log/diskturn"
 	"gregor/log/producer"
-	"gregor/log/tierlog"
+	"gregor/log/skipped"
 )
 
 // A clean is one round of compaction. It reads the dirty segments into an index with the newest offset of each key,
@@ -356,7 +356,7 @@ func (c *cleaner) makeFilter(first int64) error {
 	now := c.now().UnixMilli()
 	earliest := min(c.earliestMs(), now)
 	rules := compact.Rules{Now: now, UncertaintyMs: now - earliest, DeleteRetentionMs: c.options.DeleteRetentionMs,
-		RoundEnd: c.bound, Producers: c.lastBatches(), Skips: c.Tier().Skips()}
+		RoundEnd: c.bound, Producers: c.lastBatches(), Skips: c.Skips()}
 	c.filter = compact.NewFilter(c.index, rules, aborted)
 	c.legacyHorizon = math.MinInt64
 	if i := c.list.find(first - 1); i >= 0 {
@@ -410,7 +410,7 @@ func (l *Log) lastBatches() map[int64]compact.LastBatch {
 func (c *cleaner) groupBySize(list segments) []segments {
 	cfg := c.cfg.Load()
 	largest := min(cfg.SegmentBytes, c.Room().Available(diskroom.Replacement))
-	skips := c.Tier().Skips()
+	skips := c.Skips()
 	var all []segments
 	for at := 0; at < len(list); {
 		n, size := 1, list[at].size.Load()
@@ -423,7 +423,7 @@ func (c *cleaner) groupBySize(list segments) []segments {
 			// The time index needs room for the entry that sealing adds.
 			full := size > largest || offsets > cfg.SegmentIndexBytes || times > cfg.SegmentIndexBytes-timeEntrySize
 			next := c.nextBase(at + n)
-			begins := func(skip tierlog.Skip) bool { return s.base <= skip.From && skip.From < next }
+			begins := func(skip skipped.Range) bool { return s.base <= skip.From && skip.From < next }
 			if full || !list[at].fits(next-1) || slices.ContainsFunc(skips, begins) {
 				break
 			}

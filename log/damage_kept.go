@@ -13,15 +13,11 @@ import (
 
 	"gregor/internal/files/osfile"
 	"gregor/log/atomicfile"
-	"gregor/log/kept"
 	"gregor/log/vfs"
 )
 
-// This file sets aside the records that leave a log for any reason but retention and compaction. Package kept has the
-// table of these files: how many stay, whether they expire, and whether they move with their partition.
-
-// UnconfirmedExt names a copy of truncated records that were not known to be committed. Kafka ignores such files.
-const UnconfirmedExt = kept.Unconfirmed
+// This file sets aside the records that leave a log for any reason but retention and compaction. damage_kinds.go has
+// the table of these files: how many stay, whether they expire, and whether they move with their partition.
 
 // maxSavedBytes limits the copy that one truncation makes.
 const maxSavedBytes = 64 << 20
@@ -33,7 +29,7 @@ func (l *Log) keptName(offset int64, ext string) string {
 
 // cutName returns the new path of a segment's file that is set aside as a whole.
 func (l *Log) cutName(path string) string {
-	return fmt.Sprintf("%s.%d%s", path, l.now().UnixMilli(), kept.Cut)
+	return fmt.Sprintf("%s.%d%s", path, l.now().UnixMilli(), cutExt)
 }
 
 // saveCommitted copies what a truncation at cut removes, if consumers may have read any of it, as after an unclean
@@ -44,8 +40,8 @@ func (l *Log) saveCommitted(cut logPosition) {
 		return
 	}
 	logger := l.logger.With("dir", l.Dir(), "offset", cut.offset, "high_watermark", high, "end", l.EndOffset())
-	path := filepath.Join(l.Dir(), l.keptName(cut.offset, kept.Truncated))
-	l.pruneKept(kept.Truncated)
+	path := filepath.Join(l.Dir(), l.keptName(cut.offset, truncatedExt))
+	l.pruneKept(truncatedExt)
 	saved, whole, err := l.copyFrom(cut, path)
 	if err != nil {
 		_ = l.fs.Remove(path) // it may not exist
@@ -107,9 +103,9 @@ func (r *recovery) renameBelowStart(n int) error {
 	stamp := fmt.Sprintf(".%d", r.now().UnixMilli())
 	r.logger.Warn("segments below a log start that has no checksum are renamed; delete them if that start is right, "+
 		"or see docs/reference/damage.md#what-a-start-cannot-notice",
-		"dir", r.Dir(), "start", r.StartOffset(), "suffix", stamp+".*"+kept.Cut)
+		"dir", r.Dir(), "start", r.StartOffset(), "suffix", stamp+".*"+cutExt)
 	for i, s := range r.list[:n] {
-		if err := r.fs.Rename(s.path(logExt), s.path(logExt)+stamp+kept.BelowStart(r.list[i+1].base)); err != nil {
+		if err := r.fs.Rename(s.path(logExt), s.path(logExt)+stamp+belowStartSuffix(r.list[i+1].base)); err != nil {
 			return err
 		}
 	}
@@ -134,8 +130,8 @@ func (t *segmentTail) keepTorn() (name string, err error) {
 	if !hasBatches && t.isBlank() || t.err != nil {
 		return "", t.err
 	}
-	t.pruneKept(kept.Torn)
-	name = t.keptName(t.end, kept.Torn)
+	t.pruneKept(tornExt)
+	name = t.keptName(t.end, tornExt)
 	if err = t.copyAside(name, t.section(t.start, t.scan.end)); osfile.NoSpace(err) && !hasBatches {
 		return "", nil
 	}
@@ -154,7 +150,7 @@ func (t *segmentTail) isBlank() bool {
 
 // keepDamaged copies bytes that recovery removes although they were durable.
 func (r *recovery) keepDamaged(content sizedReader) error {
-	name := r.keptName(r.end, kept.Damaged)
+	name := r.keptName(r.end, damagedExt)
 	if err := r.copyAside(name, content); err != nil {
 		return err
 	}
@@ -169,7 +165,7 @@ func (r *recovery) keepUnreplayed() error {
 	if err != nil || len(batches) == 0 {
 		return err
 	}
-	name := r.keptName(r.end, kept.Unreplayed)
+	name := r.keptName(r.end, UnreplayedExt)
 	if err := r.copyAside(name, bytes.NewReader(batches)); err != nil {
 		return err
 	}
@@ -190,7 +186,7 @@ func (r *recovery) copyAside(name string, content sizedReader) error {
 		return errors.Join(err, out.Sync())
 	})
 	if osfile.NoSpace(err) && !errors.Is(err, osfile.ErrNoInodes) {
-		err = &kept.NoRoomError{Bytes: content.Size(), Err: err}
+		err = &NoRoomError{Bytes: content.Size(), Err: err}
 	}
 	if err != nil {
 		return fmt.Errorf("saving the bytes after offset %d before the segment is cut: %w", r.end, err)
@@ -201,7 +197,7 @@ func (r *recovery) copyAside(name string, content sizedReader) error {
 // pruneKept makes room for one more copy by removing the oldest.
 func (l *Log) pruneKept(ext string) {
 	entries, _ := l.fs.List(l.Dir()) // if this fails, so does the copy, which is reported
-	for _, e := range kept.Surplus(entries, ext) {
+	for _, e := range SurplusKept(entries, ext) {
 		path := filepath.Join(l.Dir(), e.Name())
 		l.logger.Warn("removing the oldest copy of truncated records", "file", path, "error", l.fs.Remove(path))
 	}
@@ -211,7 +207,7 @@ func (l *Log) pruneKept(ext string) {
 func (l *Log) expireCopies(start int64) {
 	entries, _ := l.fs.List(l.Dir())
 	for _, e := range entries {
-		if kind, _ := kept.Of(e.Name()); !kind.Expires {
+		if kind, _ := KeptKindOf(e.Name()); !kind.Expires {
 			continue
 		}
 		ext := filepath.Ext(e.Name())
@@ -226,7 +222,7 @@ func (l *Log) expireCopies(start int64) {
 // copyKept copies those kept files in a listing of the log's directory that move with it, and are not copied yet.
 func (m *Move) copyKept(ctx context.Context, entries []fs.DirEntry) error {
 	for _, e := range entries {
-		if kind, _ := kept.Of(e.Name()); !kind.Moves {
+		if kind, _ := KeptKindOf(e.Name()); !kind.Moves {
 			continue
 		}
 		if err := ctx.Err(); err != nil {

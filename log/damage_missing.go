@@ -10,7 +10,7 @@ import (
 
 	"gregor/log/batch"
 	"gregor/log/producer"
-	"gregor/log/tierlog"
+	"gregor/log/skipped"
 	"gregor/log/vfs"
 )
 
@@ -164,7 +164,7 @@ func (l *Log) writeFiller(offset int64) error {
 		}
 	}
 	epoch, _ := l.LatestEpoch()
-	filler := tierlog.Filler(0, 0, epoch) // write assigns the offset
+	filler := skipped.Filler(0, 0, epoch) // write assigns the offset
 	h, err := batch.ReadHeader(filler)
 	if err != nil {
 		return err

@@ -10,7 +10,6 @@ import (
 	"strings"
 
 	"gregor/log/batch"
-	"gregor/log/kept"
 	"gregor/log/vfs"
 )
 
@@ -165,7 +164,7 @@ type undecidedScan struct {
 }
 
 func (s *undecidedScan) readTierMark(bases []int64) error {
-	b, err := vfs.ReadFile(s.FS, filepath.Join(s.Dir, tierDir, tierMarkFile), maxEpochFile)
+	b, err := vfs.ReadFile(s.FS, filepath.Join(s.Dir, TierDir, tierMarkFile), maxEpochFile)
 	if errors.Is(err, fs.ErrNotExist) {
 		return nil
 	}
@@ -229,7 +228,7 @@ func PlanLowerStart(o Options, offset int64) (putBack func() error, err error) {
 	if err != nil {
 		return nil, err
 	}
-	if _, err := o.FS.Stat(filepath.Join(o.Dir, tierDir)); err == nil {
+	if _, err := o.FS.Stat(filepath.Join(o.Dir, TierDir)); err == nil {
 		return nil, fmt.Errorf("%s is tiered, so the remote metadata decides where it starts", o.Dir)
 	}
 	if len(bases) == 0 {
@@ -264,7 +263,7 @@ func findBelowStart(o *Options, offset, first int64) (names []string, err error)
 	}
 	for _, e := range slices.Backward(entries) {
 		base, ext, ok := parseFileName(e.Name())
-		if ok && offset < first && base < first && strings.HasSuffix(ext, kept.BelowStart(first)) {
+		if ok && offset < first && base < first && strings.HasSuffix(ext, belowStartSuffix(first)) {
 			names = append(names, e.Name())
 			first = base
 		}

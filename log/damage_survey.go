@@ -112,7 +112,7 @@ func SurveyEpochs(fsys vfs.FS, dir string) ([]EpochStart, error) {
 // SurveyTier returns the offsets [start, next) that a log tiered by gregor has only in the remote store, and their
 // leader epochs. The checkpoint may have a higher log start. For any other log, the range is empty.
 func SurveyTier(fsys vfs.FS, dir string) (start, next int64, epochs []EpochStart, _ error) {
-	path := filepath.Join(dir, tierDir, tierMarkFile)
+	path := filepath.Join(dir, TierDir, tierMarkFile)
 	b, err := vfs.ReadFile(fsys, path, maxEpochFile)
 	if errors.Is(err, fs.ErrNotExist) {
 		return 0, 0, nil, nil

@@ -23,7 +23,7 @@ func (l *Log) AdvanceStart(offset int64) error {
 // MoveStart raises the log start offset, which hides the records below it from readers. offset must not be above the
 // high watermark, and one below the log start changes nothing. MoveStart does no I/O: the caller writes
 // log-start-offset-checkpoint before DeleteBelowStart, or a crash resets the log start to the base of its segment.
-// A caller that chooses the start, instead of copying it, takes offset from tierlog.Tier.StartFor.
+// A caller that chooses the start, instead of copying it, takes offset from StartFor.
 func (l *Log) MoveStart(offset int64) error {
 	l.mu.Lock()
 	defer l.mu.Unlock()

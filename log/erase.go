@@ -12,9 +12,10 @@ import (
 
 	"gregor/log/batch"
 	"gregor/log/compact"
-	"gregor/log/erasure"
 	"gregor/log/vfs"
 )
+
+// This file takes deleted records out of segments that stay. See docs/design/deletion.md.
 
 // minPurgePause is the least time between two cleans for expired tombstones, which a replica may keep from going.
 const minPurgePause = time.Minute
@@ -29,22 +30,27 @@ type cleaning struct {
 	purgeAfterMs atomic.Int64
 }
 
-// Eraser returns the operations that remove deleted records from segments that stay. Their types are internal, so they
-// are for the broker only.
-func (l *Log) Eraser() erasure.Eraser { return eraser{l} }
+// TrimmedSegment is a segment with records below the log start offset.
+type TrimmedSegment struct {
+	Base   int64
+	Active bool
+	// Rewritten says that it lacks its first records already, as after an earlier DropTrimmed.
+	Rewritten bool
+	// TrimmedBytes is the size of its batches below the log start, and KeptBytes that of the others.
+	TrimmedBytes, KeptBytes int64
+}
 
-type eraser struct{ log *Log }
-
-func (e eraser) Trimmed() (erasure.Segment, bool, error) {
-	l := e.log
+// Trimmed describes the segment that holds the log start offset. found is false unless that segment also has a
+// batch of records that lies wholly below the start.
+func (l *Log) Trimmed() (TrimmedSegment, bool, error) {
 	for {
 		list, start := l.list.Load(), l.StartOffset()
 		s := (*list)[max(list.find(start), 0)]
 		if s.base >= start || l.doubtedStart() != nil {
-			return erasure.Segment{}, false, nil
+			return TrimmedSegment{}, false, nil
 		}
 		cut, err := s.cutPoint(start)
-		found := erasure.Segment{
+		found := TrimmedSegment{
 			Base: s.base, Active: s == list.active(), TrimmedBytes: cut.pos, KeptBytes: s.size.Load() - cut.pos,
 		}
 		if err == nil && cut.pos > 0 {
@@ -66,8 +72,8 @@ func (e eraser) Trimmed() (erasure.Segment, bool, error) {
 	}
 }
 
-func (e eraser) Roll(base int64) error {
-	l := e.log
+// Roll closes the active segment if it has the given base offset.
+func (l *Log) Roll(base int64) error {
 	defer l.keepFileLimit()
 	l.mu.Lock()
 	defer l.mu.Unlock()
@@ -79,8 +85,9 @@ func (e eraser) Roll(base int64) error {
 	return err
 }
 
-func (e eraser) Shrink(base int64) error {
-	l := e.log
+// Shrink releases the space that the file system has set aside beyond the end of a closed segment. It does nothing
+// if base is not that of such a segment.
+func (l *Log) Shrink(base int64) error {
 	l.files.Lock() // nothing else changes the size of a closed segment
 	defer l.files.Unlock()
 	list := *l.list.Load()
@@ -104,8 +111,11 @@ func (e eraser) Shrink(base int64) error {
 	return err
 }
 
-func (e eraser) DropTrimmed(ctx context.Context, start, bound int64) (done bool, err error) {
-	l := e.log
+// DropTrimmed writes the segment that holds start again, without the batches below it. start and bound are the
+// checkpointed log start offset and recovery point. It reports false if the segment cannot be replaced yet: it must
+// be closed, and end at or below bound and the last stable offset. Its error wraps a *diskroom.Shortage if
+// the disk cannot spare room for the copy.
+func (l *Log) DropTrimmed(ctx context.Context, start, bound int64) (done bool, err error) {
 	if !l.cleaning.running.TryLock() {
 		return false, nil
 	}
@@ -200,8 +210,9 @@ func (c *cleaner) copyEntry(out *output, b []byte, start int64) error {
 	return c.write(out)
 }
 
-func (e eraser) PrepareCompaction(ctx context.Context, lagMs int64) error {
-	l := e.log
+// PrepareCompaction gives compaction work in a log that gets no records: an active segment that has reached
+// segment.ms, and tombstones that have expired. Expired tombstones cause at most one compaction in lagMs.
+func (l *Log) PrepareCompaction(ctx context.Context, lagMs int64) error {
 	list, now := *l.list.Load(), l.now().UnixMilli()
 	if active := list.active(); active.size.Load() > 0 {
 		_, afterMs := l.rollLimits()
@@ -209,7 +220,7 @@ func (e eraser) PrepareCompaction(ctx context.Context, lagMs int64) error {
 		afterMs = min(afterMs, later(active.firstAppended.Load(), lagMs))
 		// The compaction of these records will also remove the tombstones that have expired by then.
 		if now > afterMs && l.oldEnoughToRoll(-1) {
-			return e.Roll(active.base)
+			return l.Roll(active.base)
 		}
 		return nil
 	}

@@ -22,7 +22,7 @@ func TestOneProducersClockDoesNotPostponeCompaction(t *testing.T) {
 	cleanableAfter := func(wait, minLag time.Duration) Cleanable {
 		t.Helper()
 		now.advance(wait)
-		must(t, l.Eraser().PrepareCompaction(t.Context(), lag.Milliseconds()))
+		must(t, l.PrepareCompaction(t.Context(), lag.Milliseconds()))
 		c, err := l.Cleanable(minLag.Milliseconds(), true)
 		must(t, err)
 		return c

@@ -4,8 +4,6 @@ import (
 	"context"
 	"fmt"
 	"math"
-
-	"gregor/log/tierlog"
 )
 
 // Forecast reports what Retain would do with the same limits, and deletes nothing. The first call after Open reads the
@@ -92,7 +90,7 @@ func (q *retentionPass) forecast(ctx context.Context) ([]SegmentForecast, error)
 		gone++
 	}
 	for i := q.deletable(gone); i < gone; i++ {
-		all[i].Verdict, all[i].DueMs = tierlog.KeepSkipped, math.MaxInt64
+		all[i].Verdict, all[i].DueMs = KeepSkipped, math.MaxInt64
 	}
 	return all, nil
 }

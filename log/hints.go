@@ -3,7 +3,6 @@ package log
 import (
 	"errors"
 
-	"gregor/log/internal/hints"
 	"gregor/log/vfs"
 )
 
@@ -13,18 +12,12 @@ import (
 // appendCounter is a committer that is told the size of each append, with locks held.
 type appendCounter interface{ Appended(bytes int) }
 
-// Hints returns the operations that package logdir needs. Their type is internal, so they are for that package only.
-func (l *Log) Hints() hints.Keeper { return hintKeeper{l} }
-
-type hintKeeper struct{ log *Log }
-
-func (k hintKeeper) Save()            { k.log.saveHints() }
-func (k hintKeeper) CheckTxnIndexes() { k.log.checkTxnIndexes() }
-
-func (k hintKeeper) Lag() int64 {
-	k.log.mu.Lock()
-	defer k.log.mu.Unlock()
-	return k.log.bytesSinceHints()
+// HintsLag returns how many bytes a start after a crash would be spared by SaveHints. It is 0 while a snapshot of
+// very many producers would outweigh them.
+func (l *Log) HintsLag() int64 {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	return l.bytesSinceHints()
 }
 
 func (l *Log) bytesSinceHints() int64 {
@@ -34,9 +27,9 @@ func (l *Log) bytesSinceHints() int64 {
 	return l.snapshots.since
 }
 
-// saveHints writes the indexes of the active segment and a producer snapshot, and waits for the disk while appends go
+// SaveHints writes the indexes of the active segment and a producer snapshot, and waits for the disk while appends go
 // on. Hints are validated when they are read, so a failure is only logged.
-func (l *Log) saveHints() {
+func (l *Log) SaveHints() {
 	names, err := l.writeActiveHints()
 	if err == nil {
 		err = l.writeBackFiles(names)

@@ -116,7 +116,7 @@ func (l *Log) assertSettled() {
 	switch {
 	case start > high.offset:
 		invariants.Failf("log %s: the log start %d is above the high watermark %d", l.Dir(), start, high.offset)
-	case l.localStart() < list[0].base:
+	case l.LocalStart() < list[0].base:
 		invariants.Failf("log %s: the log starts at %d, but its first segment at %d", l.Dir(), start, list[0].base)
 	case end.segment != active.base || end.pos != active.size.Load() || end.offset < active.base:
 		invariants.Failf("log %s: the log ends at %+v, but its active segment %d has %d bytes",

@@ -59,7 +59,7 @@ func (l *Log) takeInventory(contents string) (*inventory, error) {
 
 func (inv *inventory) add(l *Log, e fs.DirEntry) error {
 	name := e.Name()
-	if name == tierDir {
+	if name == TierDir {
 		return l.readTierMark()
 	}
 	if name == LossFile {

@@ -6,15 +6,14 @@ import (
 	"testing"
 
 	"gregor/log/batch"
-	"gregor/log/mirrorlog"
 	"gregor/log/producer"
 	"gregor/log/vfs/crashfs"
 )
 
 // leadPromoted does what a broker does with a log whose mirror has ended under leader epoch 1.
 func leadPromoted(t *testing.T, l *Log, fork int64) *Log {
-	l.Mirror().SetFork(mirrorlog.Fork{Offset: fork, LeaderEpoch: 1})
-	l.Mirror().Set(false)
+	l.SetFork(Fork{Offset: fork, LeaderEpoch: 1})
+	l.SetMirror(false)
 	must(t, l.Lead(50, NoLimit))
 	return l
 }
@@ -42,7 +41,7 @@ func TestForkPreventsCollisionsWithoutAMarker(t *testing.T) {
 			w := leadMirror(t, l, 1)
 			mustMirror(t, w, atSource(0, &batch.Producer{ID: 1}, false), atSource(1, &batch.Producer{ID: 1, Sequence: 1}, false),
 				atSource(2, &batch.Producer{ID: 2, Epoch: 9}, false), atSource(3, &batch.Producer{ID: 3}, false))
-			if stopped, err := w.Stop(mirrorlog.StopOptions{StoresFork: true}); err != nil || stopped.End != 4 {
+			if stopped, err := w.Stop(StopOptions{StoresFork: true}); err != nil || stopped.End != 4 {
 				t.Fatalf("got %+v, %v", stopped, err)
 			}
 			local := []batch.Producer{{ID: 3, Sequence: 1}, {ID: 1}, {ID: 1, Sequence: 1}, {ID: 2}}
@@ -93,8 +92,8 @@ func TestForkAfterAnUncleanElection(t *testing.T) {
 
 func TestStoredFormOfForks(t *testing.T) {
 	const text = "1000@0,72@3m"
-	forks := mirrorlog.Forks{{Offset: 1000}, {Offset: 72, LeaderEpoch: 3, Marked: true}}
-	if got := mirrorlog.ParseForks(text); !slices.Equal(got, forks) || forks.String() != text {
+	forks := Forks{{Offset: 1000}, {Offset: 72, LeaderEpoch: 3, Marked: true}}
+	if got := ParseForks(text); !slices.Equal(got, forks) || forks.String() != text {
 		t.Errorf("read %v, and wrote %s", got, forks)
 	}
 }

@@ -2,22 +2,46 @@ package log
 
 import (
 	"slices"
-	"sort"
 
-	"gregor/log/mirrorlog"
-	"gregor/log/producer"
+	"gregor/log/batch"
 )
 
-func (w mirrorWriter) Stop(o mirrorlog.StopOptions) (mirrorlog.Stopped, error) {
+// StopOptions say how a mirror ends.
+type StopOptions struct {
+	// ID tells these markers from those that were copied from another mirror.
+	ID [16]byte
+	// StoresFork promises that every replica gets Log.SetFork before a client appends to it. A log without transactions
+	// then gets no marker, which some clients would hand to the application.
+	StoresFork bool
+	// Committed are the producers whose open transactions the source has committed. The others are aborted.
+	Committed []Producer
+}
+
+// Stopped is the result of a stop, which is complete when the high watermark reaches End.
+type Stopped struct {
+	Fork    int64 // the first offset that did not come from the source
+	End     int64
+	Aborted []StoppedTxn
+}
+
+// StoppedTxn is a transaction that a stop has aborted.
+type StoppedTxn struct {
+	ProducerID  int64
+	FirstOffset int64
+}
+
+// Stop ends the open transactions and appends the reset marker. It continues where an earlier call with the same
+// ID ended, on this replica or another.
+func (w *MirrorWriter) Stop(o StopOptions) (Stopped, error) {
 	stopped, complete, err := w.earlierStop(o.ID)
 	if err != nil {
 		return stopped, err
 	}
 	var markers []byte
 	add := func(p ProducerInfo) {
-		m := mirrorlog.Marker{
-			Offset: stopped.End, Producer: mirrorlog.Producer{ID: p.ProducerID, Epoch: p.Epoch},
-			Stop: &mirrorlog.StopNote{ID: o.ID, Fork: stopped.Fork, FirstOffset: p.TxnFirstOffset},
+		m := Marker{
+			Offset: stopped.End, Producer: Producer{ID: p.ProducerID, Epoch: p.Epoch},
+			Stop: &StopNote{ID: o.ID, Fork: stopped.Fork, FirstOffset: p.TxnFirstOffset},
 		}
 		m.Commit = slices.Contains(o.Committed, m.Producer)
 		markers = m.AppendTo(markers, w.log.now().UnixMilli(), max(p.CoordinatorEpoch, 0))
@@ -33,7 +57,7 @@ func (w mirrorWriter) Stop(o mirrorlog.StopOptions) (mirrorlog.Stopped, error) {
 				add(p)
 			}
 		}
-		add(ProducerInfo{ProducerID: mirrorlog.ResetProducerID, TxnFirstOffset: -1})
+		add(ProducerInfo{ProducerID: batch.ResetProducerID, TxnFirstOffset: -1})
 	}
 	if _, err = w.Append(markers); err == nil && w.log.cfg.Load().FlushMessages > 1 {
 		err = w.log.Flush() // the high watermark of such a log does not wait for the disk
@@ -42,20 +66,20 @@ func (w mirrorWriter) Stop(o mirrorlog.StopOptions) (mirrorlog.Stopped, error) {
 }
 
 // earlierStop reads the markers that a stop with this id has left at the end of the log.
-func (w mirrorWriter) earlierStop(id [16]byte) (stopped mirrorlog.Stopped, complete bool, err error) {
+func (w *MirrorWriter) earlierStop(id [16]byte) (stopped Stopped, complete bool, err error) {
 	end := w.log.EndOffset()
-	stopped = mirrorlog.Stopped{Fork: end, End: end}
+	stopped = Stopped{Fork: end, End: end}
 	b, err := w.BatchAt(end - 1)
-	last, _ := mirrorlog.ReadMarker(b)
+	last, _ := ReadMarker(b)
 	if last.Stop == nil || last.Stop.ID != id {
 		return stopped, false, err
 	}
 	stopped.Fork = last.Stop.Fork
-	for offset := max(stopped.Fork, w.log.localStart()); offset < end; offset++ {
+	for offset := max(stopped.Fork, w.log.LocalStart()); offset < end; offset++ {
 		if b, err = w.BatchAt(offset); err != nil {
 			return stopped, false, err
 		}
-		if m, _ := mirrorlog.ReadMarker(b); m.Stop != nil {
+		if m, _ := ReadMarker(b); m.Stop != nil {
 			offset = m.Offset
 			noteStopMarker(&stopped, m)
 		}
@@ -63,45 +87,9 @@ func (w mirrorWriter) earlierStop(id [16]byte) (stopped mirrorlog.Stopped, compl
 	return stopped, last.Stop.FirstOffset < 0, nil
 }
 
-func noteStopMarker(stopped *mirrorlog.Stopped, m mirrorlog.Marker) {
+func noteStopMarker(stopped *Stopped, m Marker) {
 	if !m.Commit && m.Stop.FirstOffset >= 0 {
 		stopped.Aborted = append(stopped.Aborted,
-			mirrorlog.Transaction{ProducerID: m.Producer.ID, FirstOffset: m.Stop.FirstOffset})
+			StoppedTxn{ProducerID: m.Producer.ID, FirstOffset: m.Stop.FirstOffset})
 	}
-}
-
-func (r mirrorRole) SetFork(fork mirrorlog.Fork) {
-	r.log.mu.Lock()
-	defer r.log.mu.Unlock()
-	r.log.role.fork = fork
-}
-
-func (r mirrorRole) FirstLocal() int64 {
-	r.log.mu.Lock()
-	defer r.log.mu.Unlock()
-	return r.log.firstLocal()
-}
-
-// firstLocal returns the offset below which batches are another cluster's. Log.mu must be held.
-func (l *Log) firstLocal() int64 {
-	fork := l.role.fork
-	if fork.Offset == 0 {
-		return 0
-	}
-	epochs := l.epochs()
-	later := sort.Search(len(epochs), func(i int) bool { return epochs[i].Epoch > fork.LeaderEpoch })
-	if later < len(epochs) {
-		return min(fork.Offset, epochs[later].Start)
-	}
-	return fork.Offset
-}
-
-// localProducers returns the producer state without what it has learned below the fork. That is removed lazily, because
-// recovery and a follower may pass the fork before SetFork is called. Log.mu must be held.
-func (l *Log) localProducers() *producer.State {
-	if first := l.firstLocal(); first > 0 && first <= l.EndOffset() {
-		l.producers.ForgetBelow(first)
-		l.publishProducers()
-	}
-	return l.producers
 }

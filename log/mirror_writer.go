@@ -4,18 +4,13 @@ import (
 	"fmt"
 
 	"gregor/log/batch"
-	"gregor/log/mirrorlog"
-	"gregor/log/tierlog"
+	"gregor/log/skipped"
 )
 
-// Mirror returns the operations of a leader that copies its records from another cluster. Their types are internal, so
-// they are for the broker only.
-func (l *Log) Mirror() mirrorlog.Role { return mirrorRole{l} }
+// The files mirror_*.go serve a leader that copies its records from another cluster. See docs/design/mirror.md.
 
-type mirrorRole struct{ log *Log }
-
-func (r mirrorRole) Set(mirror bool) {
-	l := r.log
+// SetMirror says whether the log is a mirror. While it is, the appends of clients fail with ErrNotLeader.
+func (l *Log) SetMirror(mirror bool) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	if l.role.mirror = mirror; !mirror {
@@ -23,24 +18,27 @@ func (r mirrorRole) Set(mirror bool) {
 	}
 }
 
-func (r mirrorRole) Open(epoch int32) (mirrorlog.Writer, error) {
-	l := r.log
+// OpenMirror returns the only writer of a mirror that leads under the given epoch, or ErrNotLeader.
+func (l *Log) OpenMirror(epoch int32) (*MirrorWriter, error) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	if !l.role.mirror || l.role.follower != nil || l.role.epoch != epoch {
 		return nil, ErrNotLeader
 	}
 	l.role.mirrorWriter = &Follower{log: l, epoch: epoch, ofMirror: true}
-	return mirrorWriter{l, l.role.mirrorWriter}, nil
+	return &MirrorWriter{l, l.role.mirrorWriter}, nil
 }
 
-// mirrorWriter appends as a follower does, but cannot truncate and leaves the high watermark to the leader's rules.
-type mirrorWriter struct {
+// MirrorWriter appends as a follower does, but cannot truncate and leaves the high watermark to the leader's rules. It
+// becomes void with Close, the next OpenMirror, another leader epoch or the end of the mirror, and then fails with
+// ErrNotLeader. Only Err and Close may be called concurrently with other methods.
+type MirrorWriter struct {
 	log      *Log
 	follower *Follower
 }
 
-func (w mirrorWriter) Append(records []byte) (int, error) {
+// Append is Follower.Append, except that it first stamps the local leader epoch into records.
+func (w *MirrorWriter) Append(records []byte) (int, error) {
 	for rest := records; ; {
 		e, err := batch.ReadEntry(rest)
 		if err != nil || e.Size > len(rest) {
@@ -53,16 +51,19 @@ func (w mirrorWriter) Append(records []byte) (int, error) {
 	}
 }
 
-func (w mirrorWriter) SkipTo(end int64) error {
-	_, err := w.Append(tierlog.Filler(end-1, end-1, w.follower.epoch))
+// SkipTo appends an empty batch, so that the log ends at the given offset.
+func (w *MirrorWriter) SkipTo(end int64) error {
+	_, err := w.Append(skipped.Filler(end-1, end-1, w.follower.epoch))
 	return err
 }
 
-func (w mirrorWriter) MoveStart(start int64) (bool, error) { return w.follower.MoveStart(start) }
+// MoveStart is Follower.MoveStart.
+func (w *MirrorWriter) MoveStart(start int64) (bool, error) { return w.follower.MoveStart(start) }
 
-func (w mirrorWriter) BatchAt(offset int64) ([]byte, error) {
+// BatchAt returns the batch that holds offset or follows it. It returns nil below the log start and at the end.
+func (w *MirrorWriter) BatchAt(offset int64) ([]byte, error) {
 	slice, err := w.log.Read(offset, 0, ToLogEnd, true)
-	if err != nil && offset >= w.log.localStart() {
+	if err != nil && offset >= w.log.LocalStart() {
 		return nil, err
 	}
 	b, err := slice.Detach()
@@ -75,9 +76,11 @@ func (w mirrorWriter) BatchAt(offset int64) ([]byte, error) {
 	return b, nil
 }
 
-func (w mirrorWriter) Err() error { return w.follower.lockAndCheck() }
+// Err is nil while the writer can write.
+func (w *MirrorWriter) Err() error { return w.follower.lockAndCheck() }
 
-func (w mirrorWriter) Close() {
+// Close makes the writer void.
+func (w *MirrorWriter) Close() {
 	w.log.mu.Lock()
 	defer w.log.mu.Unlock()
 	if w.log.role.mirrorWriter == w.follower {

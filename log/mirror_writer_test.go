@@ -13,7 +13,6 @@ import (
 	"gregor/internal/testkit/shorttest"
 	"gregor/log/batch"
 	"gregor/log/compact"
-	"gregor/log/mirrorlog"
 	"gregor/log/producer"
 	"gregor/log/vfs/crashfs"
 	"gregor/log/vfs/faultfs"
@@ -22,24 +21,24 @@ import (
 // sourceEpoch is above every local epoch of these tests.
 const sourceEpoch = 99
 
-func leadMirror(t *testing.T, l *Log, epoch int32) mirrorlog.Writer {
+func leadMirror(t *testing.T, l *Log, epoch int32) *MirrorWriter {
 	t.Helper()
-	l.Mirror().Set(true)
+	l.SetMirror(true)
 	must(t, l.Lead(epoch, NoLimit))
-	w, err := l.Mirror().Open(epoch)
+	w, err := l.OpenMirror(epoch)
 	must(t, err)
 	return w
 }
 
-func mustMirror(t *testing.T, w mirrorlog.Writer, batches ...[]byte) {
+func mustMirror(t *testing.T, w *MirrorWriter, batches ...[]byte) {
 	t.Helper()
 	_, err := w.Append(slices.Concat(batches...))
 	must(t, err)
 }
 
-func mustStop(t *testing.T, w mirrorlog.Writer, id byte) mirrorlog.Stopped {
+func mustStop(t *testing.T, w *MirrorWriter, id byte) Stopped {
 	t.Helper()
-	stopped, err := w.Stop(mirrorlog.StopOptions{ID: [16]byte{id}})
+	stopped, err := w.Stop(StopOptions{ID: [16]byte{id}})
 	must(t, err)
 	return stopped
 }
@@ -75,12 +74,12 @@ func TestMirrorChangesOnlyTheEpoch(t *testing.T) {
 }
 
 func TestMirrorHasOneWriter(t *testing.T) {
-	for name, void := range map[string]func(*Log, mirrorlog.Writer){
-		"close":     func(_ *Log, w mirrorlog.Writer) { w.Close() },
-		"open":      func(l *Log, _ mirrorlog.Writer) { leadMirror(t, l, 1) },
-		"epoch":     func(l *Log, _ mirrorlog.Writer) { must(t, l.Lead(2, NoLimit)) },
-		"follow":    func(l *Log, _ mirrorlog.Writer) { l.Follow(1); must(t, l.Lead(1, NoLimit)) },
-		"promotion": func(l *Log, _ mirrorlog.Writer) { l.Mirror().Set(false); l.Mirror().Set(true) },
+	for name, void := range map[string]func(*Log, *MirrorWriter){
+		"close":     func(_ *Log, w *MirrorWriter) { w.Close() },
+		"open":      func(l *Log, _ *MirrorWriter) { leadMirror(t, l, 1) },
+		"epoch":     func(l *Log, _ *MirrorWriter) { must(t, l.Lead(2, NoLimit)) },
+		"follow":    func(l *Log, _ *MirrorWriter) { l.Follow(1); must(t, l.Lead(1, NoLimit)) },
+		"promotion": func(l *Log, _ *MirrorWriter) { l.SetMirror(false); l.SetMirror(true) },
 	} {
 		l := mustOpen(t, options(newFS(t)))
 		w := leadMirror(t, l, 1)
@@ -90,7 +89,7 @@ func TestMirrorHasOneWriter(t *testing.T) {
 		_, errs[2] = l.AppendSet(1, func(int64) ([]byte, error) { return oldMessages(1, 0), nil })
 		void(l, w)
 		_, errs[3] = w.Append(atSource(0, nil, false))
-		_, errs[4] = w.Stop(mirrorlog.StopOptions{})
+		_, errs[4] = w.Stop(StopOptions{})
 		for i, err := range errs {
 			if !errors.Is(err, ErrNotLeader) || l.EndOffset() != 0 {
 				t.Errorf("%s: write %d ended with %v, and the log at %d", name, i, err, l.EndOffset())
@@ -101,8 +100,8 @@ func TestMirrorHasOneWriter(t *testing.T) {
 
 func TestClientsCannotResetProducers(t *testing.T) {
 	l := mustOpen(t, options(newFS(t)))
-	_, markerErr := l.AppendMarker(producer.Marker{ProducerID: mirrorlog.ResetProducerID}, 0)
-	_, batchErr := appendTo(l, inTransaction(t, mirrorlog.ResetProducerID, 0), 0)
+	_, markerErr := l.AppendMarker(producer.Marker{ProducerID: batch.ResetProducerID}, 0)
+	_, batchErr := appendTo(l, inTransaction(t, batch.ResetProducerID, 0), 0)
 	if !errors.Is(markerErr, batch.ErrInvalid) || !errors.Is(batchErr, batch.ErrInvalid) {
 		t.Fatal(markerErr, batchErr)
 	}
@@ -116,10 +115,10 @@ func sourceProducers() [][]byte {
 	}
 }
 
-func wantStopped(t *testing.T, got mirrorlog.Stopped) {
+func wantStopped(t *testing.T, got Stopped) {
 	t.Helper()
-	aborted := []mirrorlog.Transaction{{ProducerID: 3, FirstOffset: 2}, {ProducerID: 4, FirstOffset: 3}}
-	if want := (mirrorlog.Stopped{Fork: 4, End: 7, Aborted: aborted}); !reflect.DeepEqual(got, want) {
+	aborted := []StoppedTxn{{ProducerID: 3, FirstOffset: 2}, {ProducerID: 4, FirstOffset: 3}}
+	if want := (Stopped{Fork: 4, End: 7, Aborted: aborted}); !reflect.DeepEqual(got, want) {
 		t.Fatalf("got %+v, want %+v", got, want)
 	}
 }
@@ -127,7 +126,7 @@ func wantStopped(t *testing.T, got mirrorlog.Stopped) {
 // collide writes as local producers that have the ids of sourceProducers.
 func collide(t *testing.T, l *Log) {
 	t.Helper()
-	l.Mirror().Set(false)
+	l.SetMirror(false)
 	must(t, errors.Join(l.Lead(50, NoLimit), l.Flush()))
 	if known := l.Producers(); len(known) > 0 || l.LastStable() != l.EndOffset() {
 		t.Fatalf("the log knows %+v, and is stable up to %d of %d", known, l.LastStable(), l.EndOffset())
@@ -170,7 +169,7 @@ func TestResetMarkerPreventsCollisions(t *testing.T) {
 			w := leadMirror(t, l, 1)
 			mustMirror(t, w, sourceProducers()...)
 			wantStopped(t, mustStop(t, w, 1))
-			l.Mirror().Set(false)
+			l.SetMirror(false)
 			for range 4 {
 				mustAppend(t, l, atSource(100, nil, false))
 			}
@@ -194,7 +193,7 @@ func TestResetMarkerPreventsCollisions(t *testing.T) {
 					clock.advance(48 * time.Hour)
 					must(t, l.Tick())
 				}
-				if n := bytes.Count(stored(t, l), []byte(mirrorlog.StopHeader)); n != 1 {
+				if n := bytes.Count(stored(t, l), []byte(StopHeader)); n != 1 {
 					t.Fatalf("compaction has left %d markers, want only the reset marker", n)
 				}
 				l, _ = replicaOf(t, stored(t, l))
@@ -210,7 +209,7 @@ func TestSearchForRetriesEndsAtTheResetMarker(t *testing.T) {
 	w := leadMirror(t, l, 1)
 	mustMirror(t, w, sourceProducers()...)
 	mustStop(t, w, 1)
-	l.Mirror().Set(false)
+	l.SetMirror(false)
 	mustAppend(t, l, atSource(0, &batch.Producer{ID: 1, Sequence: 1}, false))
 	l = reopenWithout(t, o, l, batchesExt)
 	if a, err := appendTo(l, atSource(0, &batch.Producer{ID: 1}, false), 1); !errors.Is(err, producer.ErrOutOfOrder) {

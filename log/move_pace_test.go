@@ -40,7 +40,7 @@ func TestSlowMoveRemovesTheCopiesOfDeletedSegments(t *testing.T) {
 		l := mustOpen(t, options(disk))
 		defer l.Abandon()
 		fill(t, l, 1)
-		must(t, l.Eraser().Roll(0))
+		must(t, l.Roll(0))
 		second := l.EndOffset()
 		for l.Size() < 4*chunkBytes {
 			fill(t, l, 100)

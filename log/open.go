@@ -205,7 +205,7 @@ func (r *recovery) publish(start int64) {
 
 // publishWatermarks sets the durable end and the high watermark of a log that ends at end.
 func (r *recovery) publishWatermarks(end logPosition) {
-	durable, start := r.high, r.localStart()
+	durable, start := r.high, r.LocalStart()
 	switch {
 	case r.cleanStop || r.cfg.Load().FlushMessages > 1:
 		durable = end

@@ -52,7 +52,7 @@ func (r *recovery) loadEpochs() error {
 // lacksFirstEpoch reports whether a replica's first batch precedes its first known leader epoch. Epochs below the log
 // start are dropped, and a crash during a truncation can lower the start again.
 func (r *recovery) lacksFirstEpoch() (lacks bool) {
-	start, known := r.localStart(), int64(math.MaxInt64)
+	start, known := r.LocalStart(), int64(math.MaxInt64)
 	if len(r.foundEpochs) > 0 {
 		known = r.foundEpochs[0].Start
 	}

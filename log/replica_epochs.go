@@ -132,6 +132,9 @@ func decodeEpochs(b []byte) (epochList, error) {
 	return list, nil
 }
 
+// Epochs returns the leader epochs in ascending order. The first ones may end below the log start.
+func (l *Log) Epochs() []EpochStart { return append([]EpochStart(nil), l.epochs()...) }
+
 // AssignEpoch records that offsets from start on are written under epoch, unless that is not newer than the latest. The
 // entry becomes durable before any record of the epoch does.
 func (l *Log) AssignEpoch(epoch int32, start int64) error {

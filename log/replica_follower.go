@@ -14,7 +14,7 @@ import (
 type Follower struct {
 	log      *Log
 	epoch    int32
-	ofMirror bool // see mirrorWriter
+	ofMirror bool // see MirrorWriter
 
 	expiredBelow atomic.Int64
 }
@@ -87,7 +87,7 @@ func (f *Follower) Truncate(offset int64, prepare func(floor int64) error) error
 		return err
 	}
 	return l.changeFiles(f.check, func() error {
-		if offset < l.localStart() {
+		if offset < l.LocalStart() {
 			// The log start must not rise: should this replica lead, the remote records below it would be deleted.
 			return f.startOver(min(offset, l.StartOffset()), prepare)
 		}
@@ -136,7 +136,7 @@ func (f *Follower) startOver(offset int64, prepare func(floor int64) error) erro
 		return err
 	}
 	// The leader has deleted the records below offset too, so they need no copy.
-	if from := max(offset, l.localStart()); from < l.HighWatermark() {
+	if from := max(offset, l.LocalStart()); from < l.HighWatermark() {
 		if cut, err := l.cutPoint(from); err == nil {
 			l.saveCommitted(cut)
 		}

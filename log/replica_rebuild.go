@@ -220,7 +220,7 @@ func (l *Log) removeLogFiles() error {
 	if err != nil {
 		return err
 	}
-	if err := l.fs.RemoveAll(filepath.Join(l.Dir(), tierDir)); err != nil {
+	if err := l.fs.RemoveAll(filepath.Join(l.Dir(), TierDir)); err != nil {
 		return err
 	}
 	exts := []string{logExt, indexExt, timeExt, txnExt, snapshotExt, batchesExt}

@@ -4,7 +4,6 @@ import (
 	"sync/atomic"
 
 	"gregor/internal/invariants"
-	"gregor/log/mirrorlog"
 )
 
 // role decides who may write to a log. Guarded by Log.mu.
@@ -19,7 +18,7 @@ type role struct {
 
 	mirror       bool      // clients cannot append
 	mirrorWriter *Follower // appends to a mirror that leads
-	fork         mirrorlog.Fork
+	fork         Fork
 }
 
 // leadership is one uninterrupted period as the leader, which may span several leader epochs.

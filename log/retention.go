@@ -10,7 +10,7 @@ import (
 
 	"gregor/internal/invariants"
 	"gregor/log/batch"
-	"gregor/log/tierlog"
+	"gregor/log/skipped"
 	"gregor/log/vfs"
 )
 
@@ -20,7 +20,7 @@ import (
 //
 // A segment's age is that of its largest timestamp, so a timestamp in the future keeps it. Before a segment expires,
 // the batches that its time index does not cover are read; ctx cancels that. A segment without timestamps has the age
-// of its file. The new start is subject to tierlog.Skips.StartFor.
+// of its file. The new start is subject to skipped.Ranges.StartFor.
 //
 // Retain waits for no sync, and blocks appends only during a roll.
 func (l *Log) Retain(ctx context.Context, r Retention) (due bool, err error) {
@@ -199,6 +199,7 @@ const (
 	KeepWithinBytes Verdict = "within_retention_bytes" // only Retention.Bytes is set, and has not been reached
 	KeepUnlimited   Verdict = "unlimited"              // no limit is set
 	KeepBehindOlder Verdict = "older_segment"          // an older segment is kept for longer, and a log has no holes
+	KeepSkipped     Verdict = "skipped_offsets"        // it has only skipped offsets
 )
 
 // Deletes reports whether the segment is to be deleted.
@@ -294,7 +295,7 @@ func (q *retentionPass) inFuture(ms int64) bool { return ms > q.now && ms > q.lo
 
 // skipsOffsets reports whether e begins a range of skipped offsets.
 func skipsOffsets(e *batch.Entry) bool {
-	return e.Size == batch.HeaderSize && e.MaxTimestamp == noTime && e.LastOffset-e.BaseOffset+1 >= tierlog.MinSkipped
+	return e.Size == batch.HeaderSize && e.MaxTimestamp == noTime && e.LastOffset-e.BaseOffset+1 >= skipped.MinOffsets
 }
 
 // deletable returns how many segments lie below the log start once the records of the first n are deleted.
@@ -306,7 +307,7 @@ func (q *retentionPass) deletable(n int) int {
 	if n < len(*q.list) {
 		next = (*q.list)[n].base
 	}
-	if start := q.log.Tier().StartFor(next); start < next {
+	if start := q.log.StartFor(next); start < next {
 		return max(q.list.find(start), q.below)
 	}
 	return n

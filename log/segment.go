@@ -33,7 +33,7 @@ type segment struct {
 	aborted segmentIndex // transactions that a marker in this segment aborted
 	// proven is the offset from which aborted is known to match the log's markers, or the constant unproven.
 	proven atomic.Int64
-	// txnCheckDue is set if a crash may have shortened the file of aborted; see checkTxnIndexes.
+	// txnCheckDue is set if a crash may have shortened the file of aborted; see CheckTxnIndexes.
 	txnCheckDue atomic.Bool
 	// firstOpen is the value of Log.firstOpen at the segment's base, or unknownOpen. Read it through openAtBase.
 	firstOpen atomic.Int64

@@ -5,20 +5,22 @@ import (
 	"slices"
 
 	"gregor/log/batch"
-	"gregor/log/tierlog"
+	"gregor/log/skipped"
 	"gregor/log/vfs"
 )
 
-// isFiller reports whether e is a tierlog.Filler. A batch that compaction has emptied keeps its timestamp.
+// isFiller reports whether e is a skipped.Filler. A batch that compaction has emptied keeps its timestamp.
 func isFiller(e *batch.Entry) bool {
 	return e.Magic == 2 && e.Size == batch.HeaderSize && e.MaxTimestamp == noTime
 }
 
-// Skips relies on the rule that a skipped range begins a segment, which holds on every replica.
-func (t tier) Skips() tierlog.Skips {
-	l := t.log
+// Skips returns the ranges that restores have skipped in the local segments, and in those deleted since the log was
+// opened. It reads the start of each segment with skipped.MinOffsets or more offsets, once.
+//
+// It relies on the rule that a skipped range begins a segment, which holds on every replica.
+func (l *Log) Skips() skipped.Ranges {
 	end := l.EndOffset()
-	if end < tierlog.MinSkipped {
+	if end < skipped.MinOffsets {
 		return nil
 	}
 	list := *l.list.Load()
@@ -26,12 +28,12 @@ func (t tier) Skips() tierlog.Skips {
 	continues := false // the previous segment ends within a range
 	for i, s := range list {
 		next := min(list.limit(i), end)
-		if !continues && next-s.base < tierlog.MinSkipped {
+		if !continues && next-s.base < skipped.MinOffsets {
 			continue
 		}
 		head := s.leadingFillers()
-		skip := tierlog.Skip{From: max(head.From, s.base), To: min(head.To, next)}
-		if skip.To <= skip.From || !continues && skip.To-skip.From < tierlog.MinSkipped {
+		skip := skipped.Range{From: max(head.From, s.base), To: min(head.To, next)}
+		if skip.To <= skip.From || !continues && skip.To-skip.From < skipped.MinOffsets {
 			continues = false
 			continue
 		}
@@ -45,13 +47,13 @@ func (t tier) Skips() tierlog.Skips {
 	return skips
 }
 
-func (t tier) StartFor(offset int64) int64 {
-	l := t.log
-	skips, start := t.Skips(), l.localStart()
+// StartFor is skipped.Ranges.StartFor for the local segments. It does not lead below the local start.
+func (l *Log) StartFor(offset int64) int64 {
+	skips, start := l.Skips(), l.LocalStart()
 	if offset <= start {
 		return offset
 	}
-	skips = slices.DeleteFunc(skips, func(skip tierlog.Skip) bool { return skip.To <= start })
+	skips = slices.DeleteFunc(skips, func(skip skipped.Range) bool { return skip.To <= start })
 	for i, skip := range skips {
 		if skip.To < offset && !l.hasRecords(skip.To, offset) { // compaction has removed them
 			skips[i].To = offset
@@ -75,7 +77,7 @@ func (l *Log) hasRecords(from, to int64) (found bool) {
 
 // fillers are the offsets that the fillers at the start of a segment span.
 type fillers struct {
-	tierlog.Skip
+	skipped.Range
 	size  int64 // of the segment when it was read
 	final bool  // something else follows them, so appends cannot change the range
 }
@@ -112,20 +114,20 @@ func (s *segment) leadingFillers() fillers {
 
 // formerSkips are the ranges that a log had before it last deleted segments.
 type formerSkips struct {
-	skips       tierlog.Skips
+	skips       skipped.Ranges
 	truncations int64 // after another truncation, the offsets may have records
 }
 
 // rememberSkips is called before segments are deleted, because the records that a group has lost are counted afterwards.
 func (l *Log) rememberSkips() {
 	truncations := l.truncations.Load()
-	if skips := l.Tier().Skips(); skips != nil {
+	if skips := l.Skips(); skips != nil {
 		l.formerSkips.Store(&formerSkips{skips, truncations})
 	}
 }
 
 // deletedSkips returns a copy of the remembered ranges that begin below the first segment.
-func (l *Log) deletedSkips(firstBase int64) (skips tierlog.Skips) {
+func (l *Log) deletedSkips(firstBase int64) (skips skipped.Ranges) {
 	former := l.formerSkips.Load()
 	if former == nil || former.truncations != l.truncations.Load() {
 		return nil

@@ -8,7 +8,7 @@ import (
 
 	"gregor/log/batch"
 	"gregor/log/compact"
-	"gregor/log/tierlog"
+	"gregor/log/skipped"
 )
 
 func TestSkippedOffsetsExpireWithTheNextRecord(t *testing.T) {
@@ -39,7 +39,7 @@ func TestSkippedOffsetsExpireWithTheNextRecord(t *testing.T) {
 			if retain(t, l, r); l.StartOffset() != want {
 				t.Errorf("with a skip to %d, the log starts at %d, want %d", next, l.StartOffset(), want)
 			}
-			if got := l.Tier().Skips(); !slices.Equal(got, tierlog.Skips{{From: 1, To: next}}) {
+			if got := l.Skips(); !slices.Equal(got, skipped.Ranges{{From: 1, To: next}}) {
 				t.Errorf("with a skip to %d and the start at %d, the skips are %v", next, want, got)
 			}
 			forecast, err := l.Forecast(t.Context(), r)
@@ -51,7 +51,7 @@ func TestSkippedOffsetsExpireWithTheNextRecord(t *testing.T) {
 			}
 		}
 		follow(append(record(0), empty(1, 1<<20)...))
-		l.Tier().Skips() // caches a range that is not complete yet
+		l.Skips() // caches a range that is not complete yet
 		if next > l.EndOffset() {
 			follow(empty(next-1, 1))
 		}
@@ -62,7 +62,7 @@ func TestSkippedOffsetsExpireWithTheNextRecord(t *testing.T) {
 		clock.advance(time.Hour)
 		wantStart(Retention{Ms: 1000, Bytes: -1}, next+1)
 		must(t, l.TruncateFullyAndStartAt(next-1))
-		if got := l.Tier().Skips(); got != nil {
+		if got := l.Skips(); got != nil {
 			t.Errorf("a log that was truncated has the skips %v", got)
 		}
 	}
@@ -74,12 +74,12 @@ type gapLog struct {
 	t *testing.T
 }
 
-const gapFrom, gapEnd = 2, 2 + tierlog.MinSkipped
+const gapFrom, gapEnd = 2, 2 + skipped.MinOffsets
 
 func newGapLog(t *testing.T, o Options) gapLog {
 	l := gapLog{mustOpen(t, o), t}
 	l.follow(l.records(0))
-	l.follow(tierlog.Filler(gapFrom, gapEnd-1, 0))
+	l.follow(skipped.Filler(gapFrom, gapEnd-1, 0))
 	l.follow(l.records(gapEnd))
 	return l
 }
@@ -99,7 +99,7 @@ func (l gapLog) follow(batches []byte) {
 }
 
 func (l gapLog) roll() {
-	must(l.t, l.Eraser().Roll(l.SegmentAt(l.EndOffset()).Base()))
+	must(l.t, l.Roll(l.SegmentAt(l.EndOffset()).Base()))
 	must(l.t, l.Flush())
 }
 
@@ -108,12 +108,12 @@ func TestStartPassesAGapOnlyWithARecord(t *testing.T) {
 	for offset, want := range map[int64]int64{
 		1: 1, gapFrom: gapFrom, gapFrom + 1: gapFrom, gapEnd: gapFrom, gapEnd + 1: gapEnd + 1,
 	} {
-		if got := l.Tier().StartFor(offset); got != want {
+		if got := l.StartFor(offset); got != want {
 			t.Errorf("without the records below %d the log starts at %d, want %d", offset, got, want)
 		}
 	}
 	must(t, l.MoveStart(gapFrom+5)) // as a leader of another release may have done
-	if got := l.Tier().StartFor(gapEnd); got != gapFrom+5 {
+	if got := l.StartFor(gapEnd); got != gapFrom+5 {
 		t.Errorf("a log that starts inside the gap is to start at %d, want %d", got, gapFrom+5)
 	}
 }
@@ -131,10 +131,10 @@ func TestCompactionKeepsAGap(t *testing.T) {
 	must(t, err)
 	must(t, l.Close())
 	l.Log = mustOpen(t, reopened(o, l.Log, true))
-	if got := l.Tier().Skips(); !slices.Equal(got, tierlog.Skips{{From: gapFrom, To: gapEnd}}) {
+	if got := l.Skips(); !slices.Equal(got, skipped.Ranges{{From: gapFrom, To: gapEnd}}) {
 		t.Errorf("after compaction the skips are %v", got)
 	}
-	if got := l.Tier().StartFor(gapEnd + 4); got != gapFrom {
+	if got := l.StartFor(gapEnd + 4); got != gapFrom {
 		t.Errorf("a trim that deletes no record after the gap moves the start to %d, want %d", got, gapFrom)
 	}
 	retain(t, l.Log, Retention{Ms: -1, Bytes: 1})

@@ -2,6 +2,7 @@ package log
 
 import (
 	"encoding/binary"
+	"errors"
 	"fmt"
 	"io"
 	"math"
@@ -10,7 +11,6 @@ import (
 	"gregor/log/batch"
 	"gregor/log/diskturn"
 	"gregor/log/internal/uncached"
-	"gregor/log/tierlog"
 )
 
 const (
@@ -26,25 +26,45 @@ const (
 	exportCached = 256 << 20
 )
 
-// export implements tierlog.Export. It builds the indexes from the batches, since those on the disk are only hints.
-type export struct {
+// ErrNotClosed means that a segment is still active, or reaches above the last stable offset.
+var ErrNotClosed = errors.New("the segment is not closed and stable")
+
+// Extent is the part of a log that an Export reads.
+type Extent struct {
+	Start, Next int64
+	Bytes       int64
+}
+
+// Exported has the files that go with the batches, in Kafka's formats. Offsets in the indexes are relative to Start.
+type Exported struct {
+	MaxTimestamp int64 // if the batches have none, the time at which they were written
+	LastBatchCRC uint32
+
+	OffsetIndex, TimeIndex, TxnIndex []byte
+	// Snapshot and Epochs are as in a Seed at Next.
+	Snapshot, Epochs []byte
+}
+
+// Export reads the batches of a closed segment for a copy. It returns no byte of a batch that it has not verified, and
+// builds the indexes from the batches, since those on the disk are only hints.
+type Export struct {
 	segmentCheck
-	extent tierlog.Extent
-	result tierlog.Exported
+	extent Extent
+	result Exported
 	err    error
 
 	first, sent, indexed     int64 // positions: first batch, next byte to return, last index entry
 	maxTimeOffset, timeEntry int64 // offset of the largest timestamp; the last indexed timestamp
 }
 
-func (t tier) Export(from int64) (tierlog.Export, error) {
-	l := t.log
+// Export syncs and opens the rest of a closed segment, beginning with the batch that holds from.
+func (l *Log) Export(from int64) (*Export, error) {
 	slice, err := l.Read(from, math.MaxInt, ToLastStable, true)
 	if err != nil {
 		return nil, err
 	}
 	defer slice.Release()
-	x := &export{first: slice.Pos, sent: slice.Pos, indexed: slice.Pos, timeEntry: noTime}
+	x := &Export{first: slice.Pos, sent: slice.Pos, indexed: slice.Pos, timeEntry: noTime}
 	x.segment, x.next, x.result.MaxTimestamp = slice.seg, min(from, slice.Offset), noTime
 	if err := x.openFile(); err != nil {
 		return nil, fmt.Errorf("offset %d: %w", from, err)
@@ -59,14 +79,14 @@ func (t tier) Export(from int64) (tierlog.Export, error) {
 			return nil, err
 		}
 	}
-	x.extent = tierlog.Extent{Start: x.next, Next: x.limit, Bytes: x.scan.end - x.first}
+	x.extent = Extent{Start: x.next, Next: x.limit, Bytes: x.scan.end - x.first}
 	return x, nil
 }
 
 // openFile opens a separate handle. Log.files ensures that the file name still belongs to the segment.
-func (x *export) openFile() error {
+func (x *Export) openFile() error {
 	if x.segment == nil {
-		return tierlog.ErrNotClosed
+		return ErrNotClosed
 	}
 	s, l := x.segment, x.segment.log
 	l.files.Lock()
@@ -77,7 +97,7 @@ func (x *export) openFile() error {
 		return ErrSegmentChanged
 	}
 	if i == len(list)-1 || list[i+1].base > l.LastStable() {
-		return tierlog.ErrNotClosed
+		return ErrNotClosed
 	}
 	file, err := l.openRead(s.name(logExt))
 	if err != nil {
@@ -106,14 +126,17 @@ func (x *export) openFile() error {
 	return nil
 }
 
-func (x *export) Extent() tierlog.Extent { return x.extent }
+// Extent returns the part of the log that x reads.
+func (x *Export) Extent() Extent { return x.extent }
 
-func (x *export) Close() error {
+// Close releases the segment file.
+func (x *Export) Close() error {
 	x.close()
 	return nil
 }
 
-func (x *export) Read(p []byte) (n int, err error) {
+// Read implements io.Reader.
+func (x *Export) Read(p []byte) (n int, err error) {
 	for n < len(p) && x.err == nil {
 		if x.sent == x.scan.pos {
 			x.err = x.nextBatch()
@@ -128,7 +151,7 @@ func (x *export) Read(p []byte) (n int, err error) {
 }
 
 // nextBatch verifies a batch, including the offsets and the leader epoch, which its checksum does not cover.
-func (x *export) nextBatch() error {
+func (x *Export) nextBatch() error {
 	if err := x.scan.next(); err == io.EOF {
 		return err
 	} else if err != nil {
@@ -157,7 +180,7 @@ func (x *export) nextBatch() error {
 	return nil
 }
 
-func (x *export) indexTime() {
+func (x *Export) indexTime() {
 	if r, relative := &x.result, x.maxTimeOffset-x.extent.Start; r.MaxTimestamp > x.timeEntry && relative <= math.MaxInt32 {
 		x.timeEntry = r.MaxTimestamp
 		r.TimeIndex = binary.BigEndian.AppendUint32(binary.BigEndian.AppendUint64(r.TimeIndex, uint64(x.timeEntry)),
@@ -165,9 +188,10 @@ func (x *export) indexTime() {
 	}
 }
 
-func (x *export) Finish() (tierlog.Exported, error) {
+// Finish describes what was read, which must be everything. It fails if the segment has changed meanwhile.
+func (x *Export) Finish() (Exported, error) {
 	if x.sent < x.scan.end {
-		return tierlog.Exported{}, io.ErrUnexpectedEOF
+		return Exported{}, io.ErrUnexpectedEOF
 	}
 	l, err := x.segment.log, ErrSegmentChanged
 	if list := *l.list.Load(); slices.Contains(list, x.segment) {
@@ -181,7 +205,7 @@ func (x *export) Finish() (tierlog.Exported, error) {
 	return x.result, err
 }
 
-func (x *export) describe(list segments) error {
+func (x *Export) describe(list segments) error {
 	l, r := x.segment.log, &x.result
 	x.indexTime()
 	r.Epochs = x.epochs.truncateEnd(x.limit).encode()
@@ -203,8 +227,9 @@ func (x *export) describe(list segments) error {
 	return err
 }
 
-func (t tier) BatchCRC(offset int64) (uint32, error) {
-	slice, err := t.log.Read(offset, 1, ToLogEnd, true)
+// BatchCRC returns the stored checksum of the batch that holds a local offset.
+func (l *Log) BatchCRC(offset int64) (uint32, error) {
+	slice, err := l.Read(offset, 1, ToLogEnd, true)
 	defer slice.Release()
 	if err != nil || slice.Size == 0 {
 		return 0, err

@@ -7,7 +7,6 @@ import (
 	"testing"
 
 	"gregor/log/batch"
-	"gregor/log/tierlog"
 	"gregor/log/vfs"
 )
 
@@ -20,13 +19,13 @@ func closedSegment(t *testing.T, sizes ...int) (*Log, *segment) {
 		must(t, err)
 	}
 	must(t, l.Flush())
-	_, err := l.Tier().Expired(t.Context(), -1, 0, true)
+	_, err := l.ExpiredLocally(t.Context(), -1, 0, true)
 	must(t, errors.Join(err, l.Flush()))
 	return l, (*l.list.Load())[0]
 }
 
-func exportAll(l *Log, from int64) (data []byte, e tierlog.Exported, err error) {
-	x, err := l.Tier().Export(from)
+func exportAll(l *Log, from int64) (data []byte, e Exported, err error) {
+	x, err := l.Export(from)
 	if err != nil {
 		return nil, e, err
 	}
@@ -47,7 +46,7 @@ func TestExportEqualsTheFiles(t *testing.T) {
 			t.Errorf("%s has %d bytes that differ from the file's %d: %v", ext, len(got), len(want), err)
 		}
 	}
-	if crc, err := l.Tier().BatchCRC(17); err != nil || crc == 0 || crc != e.LastBatchCRC {
+	if crc, err := l.BatchCRC(17); err != nil || crc == 0 || crc != e.LastBatchCRC {
 		t.Errorf("the last batch has checksum %x, exported was %x: %v", crc, e.LastBatchCRC, err)
 	}
 
@@ -57,7 +56,7 @@ func TestExportEqualsTheFiles(t *testing.T) {
 	if indexed, err := batch.ReadEntry(tail[pos:]); err != nil || !bytes.HasSuffix(data, tail) || indexed.LastOffset != 10+relative {
 		t.Errorf("from the middle, the index entry for offset %d leads to %+v: %v", 10+relative, indexed, err)
 	}
-	if _, _, err := exportAll(l, 18); !errors.Is(err, tierlog.ErrNotClosed) {
+	if _, _, err := exportAll(l, 18); !errors.Is(err, ErrNotClosed) {
 		t.Errorf("exporting the active segment: %v", err)
 	}
 }
@@ -82,7 +81,7 @@ func TestExportRefusesEveryDamagedByte(t *testing.T) {
 
 func TestExportNoticesATruncation(t *testing.T) {
 	l, _ := closedSegment(t, 5, 5)
-	x, err := l.Tier().Export(0)
+	x, err := l.Export(0)
 	must(t, err)
 	defer x.Close()
 	_, err = io.ReadAll(x)

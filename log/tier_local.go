@@ -5,18 +5,14 @@ import (
 	"errors"
 	"fmt"
 	"time"
-
-	"gregor/log/tierlog"
 )
 
-// Tier returns the operations that tiered storage needs. Their types are internal, so they are for the broker only.
-func (l *Log) Tier() tierlog.Tier { return tier{l} }
+// A log whose oldest records are only in a remote store has two start offsets. StartOffset is that of both tiers, which
+// clients see and below which records are deleted everywhere. LocalStart is the first offset on this disk, and differs
+// from replica to replica.
 
-type tier struct{ log *Log }
-
-func (t tier) LocalStart() int64 { return t.log.localStart() }
-
-func (l *Log) localStart() int64 { return l.startIn(*l.list.Load()) }
+// LocalStart is the first offset that Fetch serves. It is never below StartOffset.
+func (l *Log) LocalStart() int64 { return l.startIn(*l.list.Load()) }
 
 // startIn returns the first offset that can be read from list.
 func (l *Log) startIn(list segments) int64 {
@@ -27,19 +23,11 @@ func (l *Log) startIn(list segments) int64 {
 }
 
 // hasRemoteOnly reports whether the log has records that are not on this disk.
-func (l *Log) hasRemoteOnly() bool { return l.localStart() > l.StartOffset() }
+func (l *Log) hasRemoteOnly() bool { return l.LocalStart() > l.StartOffset() }
 
-func (t tier) Epochs() []tierlog.Epoch {
-	list := t.log.epochs()
-	epochs := make([]tierlog.Epoch, len(list))
-	for i, e := range list {
-		epochs[i] = tierlog.Epoch(e)
-	}
-	return epochs
-}
-
-func (t tier) Expired(ctx context.Context, ms, bytes int64, roll bool) (int64, error) {
-	l := t.log
+// ExpiredLocally returns the offset below which the closed segments exceed the given local retention; -1 is no limit.
+// With roll, an active segment that exceeds it too, or segment.ms, is closed, so that it can be copied.
+func (l *Log) ExpiredLocally(ctx context.Context, ms, bytes int64, roll bool) (int64, error) {
 	if err := l.writable(); err != nil {
 		return 0, err
 	}
@@ -77,8 +65,9 @@ func (l *Log) oldEnoughToRoll(localRetentionMs int64) bool {
 	return age >= least || age < 0 // the clock has been set back
 }
 
-func (t tier) DeleteCopied(copied func() int64) (count int, bytes int64, err error) {
-	l := t.log
+// DeleteCopied deletes the closed, committed segments that end at or below the result of copied, and leaves the
+// log start where it is. copied is called while the log cannot be truncated, and must not block.
+func (l *Log) DeleteCopied(copied func() int64) (count int, bytes int64, err error) {
 	l.files.Lock()
 	defer l.files.Unlock()
 	list := *l.list.Load()

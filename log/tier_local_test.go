@@ -48,7 +48,7 @@ func newTieredLog(t *testing.T) *testLog {
 
 func (p *testLog) offload(below int64) *testLog {
 	p.t.Helper()
-	_, _, err := p.Log.Tier().DeleteCopied(func() int64 { return below })
+	_, _, err := p.Log.DeleteCopied(func() int64 { return below })
 	must(p.t, err)
 	return p
 }
@@ -89,13 +89,13 @@ func wantRemoteHistory(t *testing.T, l *Log) {
 	}
 	aborted, err := l.AbortedIn(tieredStart, tieredStart+1)
 	if err != nil || len(aborted) != 1 || aborted[0].FirstOffset != tieredStart {
-		t.Fatalf("with the local start %d, aborted are %+v: %v", l.localStart(), aborted, err)
+		t.Fatalf("with the local start %d, aborted are %+v: %v", l.LocalStart(), aborted, err)
 	}
-	if _, err := l.Read(l.localStart()-1, 100, ToLogEnd, true); !errors.Is(err, ErrOffsetOutOfRange) {
+	if _, err := l.Read(l.LocalStart()-1, 100, ToLogEnd, true); !errors.Is(err, ErrOffsetOutOfRange) {
 		t.Fatalf("reading below the local start: %v", err)
 	}
-	if got := len(readAll(t, l, l.localStart(), ToLogEnd)); int64(got) != tieredEnd-l.localStart() {
-		t.Fatalf("%d batches from offset %d on", got, l.localStart())
+	if got := len(readAll(t, l, l.LocalStart(), ToLogEnd)); int64(got) != tieredEnd-l.LocalStart() {
+		t.Fatalf("%d batches from offset %d on", got, l.LocalStart())
 	}
 }
 
@@ -105,8 +105,8 @@ func TestACrashWhileCopiedSegmentsGoKeepsTheirHistory(t *testing.T) {
 		wantRemoteHistory(t, p.openCut(cut))
 	}
 	wantRemoteHistory(t, p.Log)
-	if p.localStart() != tieredLocal || !p.Sweep().IsZero() {
-		t.Errorf("the local start is %d, and files stay until %v", p.localStart(), p.Sweep())
+	if p.LocalStart() != tieredLocal || !p.Sweep().IsZero() {
+		t.Errorf("the local start is %d, and files stay until %v", p.LocalStart(), p.Sweep())
 	}
 }
 
@@ -132,13 +132,13 @@ func TestRemoteHistorySurvivesDamagedFiles(t *testing.T) {
 
 func TestRemoteRecordsStayAbortedWithoutAnyHint(t *testing.T) {
 	leader := newTieredLog(t).offload(4).offload(tieredLocal)
-	seed, err := leader.Log.Tier().LocalSeed()
+	seed, err := leader.Log.LocalSeed()
 	must(t, err)
 	follower := newTestLog(t, func(o *Options) { o.Replicated = true })
-	must(t, follower.Log.Tier().Seed(seed))
+	must(t, follower.Log.Seed(seed))
 	wantSeeded(t, follower.Log, leader)
 	for _, p := range []*testLog{leader, follower} {
-		must(t, p.Log.Tier().Mark())
+		must(t, p.Log.MarkTiered())
 		disk := p.mem.CrashClone(rng(1), crashfs.KeepAll())
 		entries, err := disk.List(testDir)
 		must(t, err)
@@ -164,14 +164,14 @@ func TestRemoteRecordsWaitForMarkersThatWereLostLocally(t *testing.T) {
 
 func TestADamagedTierMarkNeverRaisesTheLogStart(t *testing.T) {
 	p := newTieredLog(t).offload(tieredLocal)
-	must(t, writeFile(p.mem, filepath.Join(testDir, tierDir, tierMarkFile), nil))
+	must(t, writeFile(p.mem, filepath.Join(testDir, TierDir, tierMarkFile), nil))
 	p.o.LogStart = tieredStart
 	wantRemoteHistory(t, p.openCut(p.mem.CrashClone(rng(1), crashfs.KeepAll())))
 }
 
 func TestATieredLogOfKafkaKeepsItsStart(t *testing.T) {
 	p := newTieredLog(t).offload(tieredLocal)
-	must(t, p.mem.RemoveAll(filepath.Join(testDir, tierDir)))
+	must(t, p.mem.RemoveAll(filepath.Join(testDir, TierDir)))
 	disk := p.mem.CrashClone(rng(1), crashfs.KeepAll())
 	p.o.LogStart = tieredStart
 	for _, known := range []bool{true, false} {
@@ -197,26 +197,26 @@ func wantSeeded(t *testing.T, l *Log, leader *testLog) {
 
 func TestACrashDuringASeedLeavesTheLogEmptyOrSeeded(t *testing.T) {
 	leader := newTieredLog(t).offload(tieredLocal)
-	seed, err := leader.Log.Tier().LocalSeed()
+	seed, err := leader.Log.LocalSeed()
 	must(t, err)
 	p := newTestLog(t, func(o *Options) { o.Replicated = true })
-	cuts := p.cutsDuring(func() { must(t, p.Log.Tier().Seed(seed)) })
+	cuts := p.cutsDuring(func() { must(t, p.Log.Seed(seed)) })
 	for i, cut := range cuts {
 		l := p.openCut(cut)
 		if l.EndOffset() == 0 && len(l.epochs()) == 0 && len(l.Producers()) == 0 && i < len(cuts)-1 {
-			must(t, l.Tier().Seed(seed))
+			must(t, l.Seed(seed))
 		}
 		wantSeeded(t, l, leader)
 	}
 	wantSeeded(t, p.Log, leader)
-	if err := p.Log.Tier().Seed(seed); !errors.Is(err, ErrOffsetOutOfRange) {
+	if err := p.Log.Seed(seed); !errors.Is(err, ErrOffsetOutOfRange) {
 		t.Errorf("seeding a log that has records: %v", err)
 	}
 }
 
 func TestACrashDuringASeededRebuildLeavesOneWholeLog(t *testing.T) {
 	leader := newTieredLog(t).offload(tieredLocal)
-	seed, err := leader.Log.Tier().LocalSeed()
+	seed, err := leader.Log.LocalSeed()
 	must(t, err)
 	p := newTieredLog(t).offload(3)
 	f := p.Follow(3)
@@ -224,12 +224,12 @@ func TestACrashDuringASeededRebuildLeavesOneWholeLog(t *testing.T) {
 	cuts := p.cutsDuring(func() {
 		r, err := f.Rebuild(seed.Start)
 		must(t, err)
-		must(t, errors.Join(r.Log.Tier().Seed(seed), r.Install()))
+		must(t, errors.Join(r.Log.Seed(seed), r.Install()))
 		r.Discard()
 	})
 	p.o.Replicated, p.o.RecoveryPoint, p.o.HighWatermark = true, 5, 5
 	for i, cut := range shorttest.Sample(cuts) {
-		if l := p.openCut(cut); l.EndOffset() != 5 || l.localStart() != 3 || l.StartOffset() != tieredStart || i == len(cuts)-1 {
+		if l := p.openCut(cut); l.EndOffset() != 5 || l.LocalStart() != 3 || l.StartOffset() != tieredStart || i == len(cuts)-1 {
 			wantSeeded(t, l, leader)
 		}
 	}
@@ -245,8 +245,8 @@ func TestTruncationNeverRaisesTheStartOfATieredLog(t *testing.T) {
 			t.Fatalf("after a truncation to %d the log has the offsets %d to %d", offset, p.StartOffset(), p.EndOffset())
 		}
 		for i, cut := range shorttest.Sample(cuts) {
-			if l := p.openCut(cut); l.StartOffset() > tieredStart || l.localStart() > tieredLocal {
-				t.Fatalf("truncation to %d, cut %d: the log starts at %d, locally at %d", offset, i, l.StartOffset(), l.localStart())
+			if l := p.openCut(cut); l.StartOffset() > tieredStart || l.LocalStart() > tieredLocal {
+				t.Fatalf("truncation to %d, cut %d: the log starts at %d, locally at %d", offset, i, l.StartOffset(), l.LocalStart())
 			}
 		}
 	}
@@ -266,23 +266,23 @@ func TestAMoveKeepsTheRemoteHistory(t *testing.T) {
 
 func TestCopiedSegmentsLeaveAFullDisk(t *testing.T) {
 	p := newTieredLog(t)
-	tier, full := p.Log.Tier(), faultfs.Rule{Kind: faultfs.Write, Err: syscall.ENOSPC}
+	full := faultfs.Rule{Kind: faultfs.Write, Err: syscall.ENOSPC}
 	free := p.faults.Add(full)
-	if n, _, err := tier.DeleteCopied(func() int64 { return tieredLocal }); n > 0 || !errors.Is(err, ErrNoSpace) {
+	if n, _, err := p.Log.DeleteCopied(func() int64 { return tieredLocal }); n > 0 || !errors.Is(err, ErrNoSpace) {
 		t.Fatalf("%d segments went without a mark: %v", n, err)
 	}
 	free()
-	must(t, errors.Join(tier.Mark(), p.MoveStart(2)))
+	must(t, errors.Join(p.Log.MarkTiered(), p.MoveStart(2)))
 	for range 2 {
 		_, err := appendTo(p.Log, batchOf(t, 1, 20, 1000, batch.Options{}), 4)
 		must(t, errors.Join(err, p.Flush()))
 	}
 	p.faults.Add(full)
-	if p.offload(tieredLocal); p.localStart() != tieredLocal {
-		t.Errorf("the local start is %d", p.localStart())
+	if p.offload(tieredLocal); p.LocalStart() != tieredLocal {
+		t.Errorf("the local start is %d", p.LocalStart())
 	}
-	if p.offload(math.MaxInt64); p.localStart() != tieredLocal+1 {
-		t.Errorf("with an epoch that the mark lacks, the local start is %d", p.localStart())
+	if p.offload(math.MaxInt64); p.LocalStart() != tieredLocal+1 {
+		t.Errorf("with an epoch that the mark lacks, the local start is %d", p.LocalStart())
 	}
 }
 
@@ -291,8 +291,8 @@ func TestRetentionAndUnmarkWaitForTheRemoteRecords(t *testing.T) {
 	for _, c := range []struct{ expired, start int64 }{{4, 4}, {tieredLocal, tieredEnd}} {
 		must(t, p.AdvanceStart(c.expired))
 		_, err := p.Retain(t.Context(), Retention{Ms: 0, Bytes: 0})
-		must(t, errors.Join(err, p.Log.Tier().Unmark()))
-		if _, err := p.mem.Stat(filepath.Join(testDir, tierDir)); p.StartOffset() != c.start || (err == nil) != p.hasRemoteOnly() {
+		must(t, errors.Join(err, p.Log.UnmarkTiered()))
+		if _, err := p.mem.Stat(filepath.Join(testDir, TierDir)); p.StartOffset() != c.start || (err == nil) != p.hasRemoteOnly() {
 			t.Errorf("expired below %d: the log starts at %d; its mark: %v", c.expired, p.StartOffset(), err)
 		}
 	}
@@ -307,9 +307,9 @@ func TestLocalRetentionRollsAnIdleSegment(t *testing.T) {
 		roll  bool
 		below int64
 	}{{61_000, true, 0}, {59_000, false, 0}, {59_000, true, 2}, {0, true, 2}} {
-		below, err := p.Log.Tier().Expired(t.Context(), c.ms, -1, c.roll)
-		if p.offload(math.MaxInt64); err != nil || below != c.below || p.localStart() != c.below || p.StartOffset() != 0 {
-			t.Errorf("%+v: expired below %d, local start %d: %v", c, below, p.localStart(), err)
+		below, err := p.Log.ExpiredLocally(t.Context(), c.ms, -1, c.roll)
+		if p.offload(math.MaxInt64); err != nil || below != c.below || p.LocalStart() != c.below || p.StartOffset() != 0 {
+			t.Errorf("%+v: expired below %d, local start %d: %v", c, below, p.LocalStart(), err)
 		}
 	}
 }
@@ -319,7 +319,7 @@ func TestAQuietTieredLogRollsAfterSegmentMs(t *testing.T) {
 	p.run(1, 10, 0)
 	for second, want := range []int{1, 2, 2, 2} {
 		p.clock.advance(time.Second)
-		below, err := p.Log.Tier().Expired(t.Context(), -1, -1, true)
+		below, err := p.Log.ExpiredLocally(t.Context(), -1, -1, true)
 		if got := len(p.SegmentIDs()); got != want || below != 0 || err != nil {
 			t.Errorf("after %d s: %d segments, expired below %d: %v", second+1, got, below, err)
 		}
@@ -331,7 +331,7 @@ func TestOldTimestampsDoNotRollATieredLogAtEveryCheck(t *testing.T) {
 	for range 8 {
 		mustAppend(t, p.Log, batchOf(t, 1, 20, 1000, batch.Options{}))
 		p.clock.advance(time.Minute)
-		_, err := p.Log.Tier().Expired(t.Context(), time.Hour.Milliseconds(), -1, true)
+		_, err := p.Log.ExpiredLocally(t.Context(), time.Hour.Milliseconds(), -1, true)
 		must(t, err)
 	}
 	if got := len(p.SegmentIDs()); got != 2 {

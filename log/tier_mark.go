@@ -12,15 +12,18 @@ import (
 	"gregor/internal/files/osfile"
 	"gregor/log/atomicfile"
 	"gregor/log/internal/plaintext"
-	"gregor/log/tierlog"
 	"gregor/log/vfs"
 )
 
-// The tier mark is a file in a subdirectory of the log. Frozen: this is on disk.
-const (
-	tierDir      = tierlog.MarkDir
-	tierMarkFile = "start-and-epochs"
-)
+// TierDir is the subdirectory of a log that MarkTiered makes. Frozen: this is on disk.
+//
+// Releases without tiered storage would take the first local segment for the log start, and the other brokers would
+// then delete the remote records. Those releases fail to remove a directory with this suffix, and so leave the
+// partition offline and unchanged.
+const TierDir = "tiered-needs-newer-gregor.cleaned"
+
+// tierMarkFile is the tier mark in TierDir. Frozen: this is on disk.
+const tierMarkFile = "start-and-epochs"
 
 // tierMark allows the log to start below its first segment. It holds a durable copy of the state that recovery can no
 // longer rebuild from the local segments. It is immutable.
@@ -50,9 +53,9 @@ func decodeTierMark(b []byte) (*tierMark, error) {
 	return &tierMark{int64(start), epochs, open}, err
 }
 
-// readTierMark is called by Open for a log that has tierDir.
+// readTierMark is called by Open for a log that has TierDir.
 func (l *Log) readTierMark() error {
-	path := filepath.Join(l.Dir(), tierDir, tierMarkFile)
+	path := filepath.Join(l.Dir(), TierDir, tierMarkFile)
 	b, err := vfs.ReadFile(l.fs, path, maxEpochFile)
 	if errors.Is(err, fs.ErrNotExist) {
 		return l.fs.RemoveAll(filepath.Dir(path)) // a crash interrupted its creation or removal
@@ -69,10 +72,12 @@ func (l *Log) readTierMark() error {
 	return nil
 }
 
-func (t tier) Mark() error {
-	t.log.files.Lock()
-	defer t.log.files.Unlock()
-	return t.log.updateTierMark()
+// MarkTiered durably notes that the log may start below its first segment. DeleteCopied does so too, but the disk may
+// be full by then. It writes only if the log start or the leader epochs have changed.
+func (l *Log) MarkTiered() error {
+	l.files.Lock()
+	defer l.files.Unlock()
+	return l.updateTierMark()
 }
 
 // updateTierMark writes the mark unless it is up to date. Log.files must be held.
@@ -118,21 +123,21 @@ func (l *Log) saveEpochsBelow(base int64) error {
 
 // write durably replaces the mark of the log in dir.
 func (m *tierMark) write(fsys vfs.FS, dir string) error {
-	if err := fsys.MkdirAll(filepath.Join(dir, tierDir)); err != nil {
+	if err := fsys.MkdirAll(filepath.Join(dir, TierDir)); err != nil {
 		return err
 	}
-	if err := atomicfile.Replace(fsys, filepath.Join(dir, tierDir, tierMarkFile), m.encode()); err != nil {
+	if err := atomicfile.Replace(fsys, filepath.Join(dir, TierDir, tierMarkFile), m.encode()); err != nil {
 		return err
 	}
 	return syncTierDir(fsys, dir)
 }
 
 func syncTierDir(fsys vfs.FS, dir string) error {
-	return errors.Join(fsys.SyncDir(filepath.Join(dir, tierDir)), fsys.SyncDir(dir))
+	return errors.Join(fsys.SyncDir(filepath.Join(dir, TierDir)), fsys.SyncDir(dir))
 }
 
-func (t tier) Unmark() error {
-	l := t.log
+// UnmarkTiered makes the log an ordinary one again. It does nothing while there are records below the local start.
+func (l *Log) UnmarkTiered() error {
 	if l.tierMark.Load() == nil {
 		return nil
 	}
@@ -149,7 +154,7 @@ func (l *Log) removeTierMark() error {
 	if l.tierMark.Swap(nil) == nil {
 		return nil
 	}
-	return errors.Join(l.fs.RemoveAll(filepath.Join(l.Dir(), tierDir)), l.fs.SyncDir(l.Dir()))
+	return errors.Join(l.fs.RemoveAll(filepath.Join(l.Dir(), TierDir)), l.fs.SyncDir(l.Dir()))
 }
 
 // markKafkasTier writes a tier mark for a log whose oldest segments Apache Kafka has tiered and deleted. Kafka has no
@@ -180,7 +185,7 @@ func (r *recovery) withRemoteEpochs(list epochList) epochList {
 	if !r.hasRemoteOnly() {
 		return list
 	}
-	all := r.tierMark.Load().epochs.between(r.StartOffset(), r.localStart())
+	all := r.tierMark.Load().epochs.between(r.StartOffset(), r.LocalStart())
 	if len(all) == 0 || len(list) > 0 && list[0].Start <= all[0].Start {
 		return list
 	}
@@ -200,5 +205,5 @@ func (m *Move) writeTierMark() error {
 	if mark := m.log.tierMark.Load(); mark != nil {
 		return mark.write(m.log.fs, m.dir)
 	}
-	return m.log.fs.RemoveAll(filepath.Join(m.dir, tierDir))
+	return m.log.fs.RemoveAll(filepath.Join(m.dir, TierDir))
 }

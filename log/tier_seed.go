@@ -9,24 +9,32 @@ import (
 
 	"gregor/log/atomicfile"
 	"gregor/log/producer"
-	"gregor/log/tierlog"
 	"gregor/log/vfs"
 )
 
-func (t tier) LocalSeed() (tierlog.Seed, error) {
-	l := t.log
+// Seed describes a log whose records are all in the remote store.
+type Seed struct {
+	Start, Next int64 // the log start, and the first offset that will be local
+	// Snapshot is the producer snapshot at Next. It may list a producer's recent batches before its actual entry.
+	Snapshot []byte
+	// Epochs is a leader-epoch-checkpoint that covers the offsets from Start to Next.
+	Epochs []byte
+}
+
+// LocalSeed returns what another replica needs in order to begin at the first local segment.
+func (l *Log) LocalSeed() (Seed, error) {
 	l.files.Lock()
 	defer l.files.Unlock()
 	if err := l.writable(); err != nil {
-		return tierlog.Seed{}, err
+		return Seed{}, err
 	}
 	list := *l.list.Load()
 	start, next := l.StartOffset(), list[0].base
 	if start >= next {
-		return tierlog.Seed{}, fmt.Errorf("%w: all records from offset %d on are local", ErrOffsetOutOfRange, start)
+		return Seed{}, fmt.Errorf("%w: all records from offset %d on are local", ErrOffsetOutOfRange, start)
 	}
 	snapshot, err := l.stateAt(list, next)
-	return tierlog.Seed{Start: start, Next: next, Snapshot: snapshot, Epochs: l.epochs().between(start, next).encode()}, err
+	return Seed{Start: start, Next: next, Snapshot: snapshot, Epochs: l.epochs().between(start, next).encode()}, err
 }
 
 // stateAt returns the producer snapshot at a segment's base, for a replica that will not have the batches before it.
@@ -119,8 +127,9 @@ func (l *Log) writeState(state *producer.State, idleTimes []producer.Entry, offs
 	return l.fs.SyncDir(l.Dir())
 }
 
-func (t tier) Seed(s tierlog.Seed) error {
-	l := t.log
+// Seed makes an empty log, which ends at or below s.Start, continue at s.Next. A crash leaves it either empty or
+// seeded. The log must have no checkpoint above 0, as is the case when it is new.
+func (l *Log) Seed(s Seed) error {
 	state, snapshotErr := decodeState(s.Snapshot, s.Next)
 	epochs, epochsErr := decodeEpochs(s.Epochs)
 	if err := errors.Join(snapshotErr, epochsErr); err != nil {

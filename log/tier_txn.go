@@ -115,5 +115,6 @@ func (l *Log) restoreRemoteTransactions(state *producer.State, now int64) error 
 	return nil
 }
 
-// UndecidedBelow implements tierlog.Tier.
-func (t tier) UndecidedBelow(offset int64) bool { return t.log.firstUndecided() < offset }
+// UndecidedBelow reports whether a transaction whose outcome is not known began below offset. Its first records
+// may have left the log.
+func (l *Log) UndecidedBelow(offset int64) bool { return l.firstUndecided() < offset }

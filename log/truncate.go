@@ -15,7 +15,7 @@ import (
 // replica uses Follower.Truncate instead.
 func (l *Log) TruncateTo(offset int64) error {
 	return l.changeFiles(l.writable, func() error {
-		if start := l.localStart(); offset < start {
+		if start := l.LocalStart(); offset < start {
 			return fmt.Errorf("%w: truncating to %d, the log starts at %d", ErrOffsetOutOfRange, offset, start)
 		}
 		if offset >= l.EndOffset() {
@@ -223,7 +223,7 @@ func (l *Log) publishSegments(list segments, end logPosition) {
 	f.syncedAt = end
 	l.setDurable(end)
 	f.ends = nil
-	if high := l.HighWatermark(); high >= end.offset || high < l.localStart() {
+	if high := l.HighWatermark(); high >= end.offset || high < l.LocalStart() {
 		l.high.reset(end)
 	}
 	f.Unlock()

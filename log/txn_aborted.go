@@ -367,7 +367,7 @@ func (r *recovery) beginAborted(from int64) error {
 }
 
 // proveUnsynced verifies the transaction indexes above the recovery point after an unclean stop, so that the files are
-// correct for any other program that opens them. What would make the start read much is left to checkTxnIndexes.
+// correct for any other program that opens them. What would make the start read much is left to CheckTxnIndexes.
 func (r *recovery) proveUnsynced() error {
 	if !r.hadTransactions() {
 		// Most logs have no transactions, and AbortedIn then never has to read them.
@@ -393,9 +393,9 @@ func (r *recovery) proveUnsynced() error {
 	return nil
 }
 
-// checkTxnIndexes repairs the transaction indexes that a crash may have shortened, and that Open has left unread. Readers
-// of this log do not depend on it, but Apache Kafka trusts the files after a clean stop. So Close calls it too.
-func (l *Log) checkTxnIndexes() {
+// CheckTxnIndexes repairs the transaction indexes that a crash may have shortened, and that Open has left unread.
+// Readers of this log do not depend on it, but Apache Kafka trusts the files after a clean stop. So Close calls it too.
+func (l *Log) CheckTxnIndexes() {
 	list := *l.list.Load()
 	for i, s := range list {
 		if !s.txnCheckDue.Load() || l.writable() != nil {

@@ -8,7 +8,6 @@ import (
 	"slices"
 
 	"gregor/log/batch"
-	"gregor/log/mirrorlog"
 	"gregor/log/producer"
 	"gregor/log/vfs"
 )
@@ -128,7 +127,7 @@ func (list segments) lastBatchesOf(id, below int64) (found []batch.Header, err e
 			return false, err
 		}
 		h, err := batch.ReadHeader(head)
-		if h.ProducerID == mirrorlog.ResetProducerID {
+		if h.ProducerID == batch.ResetProducerID {
 			found, reset = nil, true
 		}
 		if err == nil && h.ProducerID == id && !h.Control() {

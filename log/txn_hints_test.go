@@ -339,15 +339,15 @@ func trimmedTxnLog(t *testing.T, start int64, clean bool) Options {
 			mustAppend(t, l, inTransaction(t, id, sequences[id]))
 			sequences[id]++
 		case 'r':
-			must(t, l.Eraser().Roll(l.SegmentAt(l.EndOffset()).Base()))
+			must(t, l.Roll(l.SegmentAt(l.EndOffset()).Base()))
 		default:
 			endTransaction(t, l, id, step[0] == 'c')
 		}
 	}
-	must(t, l.Eraser().Roll(l.SegmentAt(l.EndOffset()).Base()))
+	must(t, l.Roll(l.SegmentAt(l.EndOffset()).Base()))
 	must(t, l.Flush())
 	must(t, l.AdvanceStart(start))
-	_, err := l.Eraser().DropTrimmed(t.Context(), start, l.RecoveryPoint())
+	_, err := l.DropTrimmed(t.Context(), start, l.RecoveryPoint())
 	must(t, err)
 	if clean {
 		must(t, l.Close())

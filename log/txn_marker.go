@@ -6,7 +6,6 @@ import (
 
 	"gregor/internal/invariants"
 	"gregor/log/batch"
-	"gregor/log/mirrorlog"
 	"gregor/log/producer"
 	"gregor/log/vfs"
 )
@@ -33,7 +32,7 @@ func (l *Log) appendMarker(m producer.Marker, leaderEpoch int32) (Appended, erro
 	if err := l.acceptsAppends(); err != nil {
 		return Appended{}, err
 	}
-	if m.ProducerID < 0 || m.Epoch < 0 || m.ProducerID == mirrorlog.ResetProducerID {
+	if m.ProducerID < 0 || m.Epoch < 0 || m.ProducerID == batch.ResetProducerID {
 		return Appended{}, fmt.Errorf("marker of producer %d epoch %d: %w", m.ProducerID, m.Epoch, batch.ErrInvalid)
 	}
 	if err := l.localProducers().CheckMarker(m); err != nil {

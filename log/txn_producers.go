@@ -7,7 +7,6 @@ import (
 
 	"gregor/internal/invariants"
 	"gregor/log/batch"
-	"gregor/log/mirrorlog"
 	"gregor/log/producer"
 )
 
@@ -33,7 +32,7 @@ func (l *Log) Producers() []ProducerInfo {
 	state := l.localProducers()
 	list := make([]ProducerInfo, 0, state.Len())
 	for e := range state.All {
-		if e.ProducerID != mirrorlog.ResetProducerID {
+		if e.ProducerID != batch.ResetProducerID {
 			list = append(list, producerInfo(e))
 		}
 	}
@@ -49,7 +48,7 @@ func (l *Log) Producer(id int64) (ProducerInfo, bool) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	e, ok := l.localProducers().Entry(id)
-	return producerInfo(e), ok && id != mirrorlog.ResetProducerID
+	return producerInfo(e), ok && id != batch.ResetProducerID
 }
 
 // OpenTransactions lists the producers that have an open transaction, by id.

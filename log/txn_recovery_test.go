@@ -23,7 +23,7 @@ func TestTransactionsDoNotMakeAStartReadTheWholeSegment(t *testing.T) {
 		mustAppend(t, l, batchOf(t, 1, 3000, l.now().UnixMilli()+i, batch.Options{}))
 	}
 	must(t, l.Flush())
-	l.saveHints()
+	l.SaveHints()
 	l.Abandon()
 	index := filepath.Join(o.Dir, fileName(0, txnExt))
 	want, err := vfs.ReadFile(fsys, index, blockBytes)

@@ -9,8 +9,6 @@ import (
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kmsg"
-
-	"gregor/wire/deferred"
 )
 
 // Handler answers requests.
@@ -40,8 +38,8 @@ type Request struct {
 	// Prechecked is the result of Config.Precheck if that has run to its end, and otherwise nil.
 	Prechecked Precheck
 	// Deferred takes the logs whose sync the handler leaves to the connection. It may be used until Handle returns, on
-	// the goroutine that has called it. It is for the broker only, and is nil unless a Server has made the request.
-	Deferred *deferred.Slot
+	// the goroutine that has called it. It is nil unless a Server has made the request.
+	Deferred *Deferred
 }
 
 // ConnInfo is what a handler may know of a connection.

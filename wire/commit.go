@@ -4,8 +4,6 @@ import (
 	"slices"
 	"sync"
 	"time"
-
-	"gregor/wire/deferred"
 )
 
 const (
@@ -21,7 +19,7 @@ const (
 
 // deferral is the commit that handlers have left to the connection, and the requests that were handled since.
 type deferral struct {
-	slot     deferred.Slot
+	slot     Deferred
 	requests int
 	bytes    int
 }
@@ -35,16 +33,16 @@ func (d *deferral) noteHandled(size int) {
 }
 
 // takeCommit returns the deferred commit, which the caller must make.
-func (c *conn) takeCommit() deferred.Logs {
+func (c *conn) takeCommit() deferredLogs {
 	c.woken.Store(true) // the responses that wait for it have not been polled yet
 	c.deferral.requests, c.deferral.bytes = 0, 0
-	return c.deferral.slot.Take()
+	return c.deferral.slot.take()
 }
 
 // startCommit leaves the deferred commit, if there is one, to other goroutines.
 func (c *conn) startCommit() {
 	if c.deferral.slot.Filled() {
-		c.takeCommit().Commit(false)
+		c.takeCommit().commit(false)
 	}
 }
 
@@ -76,7 +74,7 @@ type runningCommit struct {
 func (t *takeover) commit(c *conn) bool {
 	logs := c.takeCommit()
 	id := t.begin(c)
-	logs.Commit(true)
+	logs.commit(true)
 	return t.end(id)
 }
 

@@ -14,7 +14,7 @@ import (
 
 	"gregor/internal/protocol"
 	"gregor/internal/protocol/placement"
-	"gregor/log/tierlog"
+	"gregor/log/skipped"
 )
 
 // PositionForms lists the ways to write a position, for help texts.
@@ -131,7 +131,7 @@ func (p Position) Resolve(ctx context.Context, c Cluster, partitions []Partition
 // Bounds are the first offset of a partition and the offset after its last record.
 type Bounds struct {
 	Start, End int64
-	Skips      tierlog.Skips // nil if the broker does not report them
+	Skips      skipped.Ranges // nil if the broker does not report them
 }
 
 // The special timestamps of ListOffsets.
@@ -150,7 +150,7 @@ func ReadBounds(ctx context.Context, c Cluster, partitions []Partition, committe
 		return err
 	}
 	for i := range partitions {
-		skips := tierlog.DecodeSkips(protocol.Tagged(&ends[i].UnknownTags, protocol.SkipsTag))
+		skips := skipped.Decode(protocol.Tagged(&ends[i].UnknownTags, protocol.SkipsTag))
 		partitions[i].Bounds = Bounds{starts[i].Offset, max(starts[i].Offset, ends[i].Offset), skips}
 	}
 	return nil

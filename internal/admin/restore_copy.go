@@ -5,7 +5,7 @@ import (
 	"context"
 
 	"gregor/log/batch"
-	"gregor/log/tierlog"
+	"gregor/log/skipped"
 )
 
 const (
@@ -104,7 +104,7 @@ func (c *Copier) EndBatch(ctx context.Context) (err error) {
 // Skip continues the log at offset, after its last batch. A wide range of offsets, such as one that an earlier restore
 // has skipped, gets a request of its own, with which the broker can begin a segment.
 func (c *Copier) Skip(ctx context.Context, offset int64) error {
-	wide := offset-c.next >= tierlog.MinSkipped
+	wide := offset-c.next >= skipped.MinOffsets
 	if wide {
 		if err := c.Flush(ctx); err != nil {
 			return err

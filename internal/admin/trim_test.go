@@ -3,7 +3,7 @@ package admin
 import (
 	"testing"
 
-	"gregor/log/tierlog"
+	"gregor/log/skipped"
 )
 
 func TestCutStaysBeforeSkippedOffsets(t *testing.T) {
@@ -16,7 +16,7 @@ func TestCutStaysBeforeSkippedOffsets(t *testing.T) {
 		{start: 100, below: next + 1, wantStart: next + 1, wantRecords: 1},
 	} {
 		var p Partition
-		p.Start, p.End, p.Skips = c.start, next+10, tierlog.Skips{{From: 100, To: next}}
+		p.Start, p.End, p.Skips = c.start, next+10, skipped.Ranges{{From: 100, To: next}}
 		if cut := cutOf(p, c.below); cut.NewStart != c.wantStart || cut.Records() != c.wantRecords || cut.below != c.below {
 			t.Errorf("%+v: got %+v with %d records", c, cut, cut.Records())
 		}

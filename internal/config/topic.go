@@ -71,7 +71,7 @@ type Topic struct {
 	Restoring bool
 	// Mirror is gregor.mirror. Unless it is empty, only a link from another cluster appends to the topic.
 	Mirror string
-	// MirrorForks has the text of a mirrorlog.Forks, and MirrorOrigins that of a protocol.Origins.
+	// MirrorForks has the text of a log.Forks, and MirrorOrigins that of a protocol.Origins.
 	MirrorForks, MirrorOrigins string
 	// RetentionGroups must finish a record before it may expire. They are sorted, and must not be modified.
 	RetentionGroups []string

@@ -29,7 +29,7 @@ const (
 	PurgeTag = 0x6770
 	// PrepareTag makes the request one to prepare a transfer of leadership.
 	PrepareTag = 0x6772
-	// SeedTag asks for a tierlog.Seed in a partition of the request, and has it in that of the response. Kafka's
+	// SeedTag asks for a log.Seed in a partition of the request, and has it in that of the response. Kafka's
 	// followers read the same from the remote store. The leader's own is sure to fit its log, also after an unclean
 	// election, and is available while the store is not.
 	SeedTag = 0x6774
@@ -54,7 +54,7 @@ const (
 const ExpiredBelowTag = 0x6774
 
 // SkipsTag has the byte 1 in a partition of a ListOffsets request. If the log has skipped offsets, that partition of the
-// response has them under the same tag; see tierlog.Skips.Encode.
+// response has them under the same tag; see skipped.Ranges.Encode.
 const SkipsTag = 0x6773
 
 // EndedTag has the byte 1 in a coordinator's WriteTxnMarkers. A partition of the response then describes, under the

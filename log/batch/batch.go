@@ -86,5 +86,9 @@ func (h *Header) DeleteHorizon() (ms int64, ok bool) {
 // LastSequence is the sequence number of the last record; sequences wrap from 2147483647 to 0.
 func (h *Header) LastSequence() int32 { return AddSequence(h.BaseSequence, h.LastDelta) }
 
+// ResetProducerID is the producer id of the reset marker, an ABORT marker at which a log forgets all earlier producers.
+// Two clusters hand out the same ids, so a local producer would otherwise inherit the state of a copied one.
+const ResetProducerID = 1 << 62
+
 // AddSequence adds n to a producer sequence number, wrapping from 2147483647 to 0.
 func AddSequence(seq, n int32) int32 { return int32((int64(seq) + int64(n)) & 0x7fffffff) }

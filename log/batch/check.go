@@ -3,8 +3,6 @@ package batch
 import (
 	"encoding/binary"
 	"fmt"
-
-	"gregor/log/recordhook"
 )
 
 // DefaultMaxDecompressed bounds what a compressed batch may inflate to, in bytes, when Rules do not say.
@@ -25,8 +23,8 @@ type Rules struct {
 // Checker checks batches. It holds decompressors and scratch that it reuses, so that a check allocates nothing in the steady state. It is
 // for one goroutine at a time; the zero value is ready. Its memory does not grow with what a batch inflates to.
 type Checker struct {
-	// Inspector, if set, sees the start of each key and value, and can reject the record. It is for the broker only.
-	Inspector *recordhook.Inspector
+	// Inspector, if set, sees the start of each key and value, and can reject the record.
+	Inspector *Inspector
 
 	inflater inflater
 	window   window

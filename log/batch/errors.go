@@ -32,6 +32,7 @@ const MaxRecordErrors = 100
 type BadRecord struct {
 	Index   int32 // in the batch, from 0
 	Message string
+	NoKey   bool // it lacks the key that Rules.RequireKey asks for
 }
 
 // RecordError says which records of a batch are the reason that all of it is refused. Records are in order and cut at MaxRecordErrors.

@@ -1,6 +1,27 @@
 package batch
 
-import "gregor/log/recordhook"
+// HeadSize is how many bytes of a field an [Inspector] is sure to get, if the field has as many.
+const HeadSize = 32
+
+// Inspector judges the start of each key and value while a Checker walks the records, so that a compressed batch is
+// inflated only once. It is for one goroutine at a time.
+type Inspector struct {
+	// Inspect returns why a record is rejected, or nil. A null key or value is nil. It must not keep the slices.
+	Inspect func(key, value []byte) error
+	// Headers are the headers that Inspect wants to see.
+	Headers [2]InspectedHeader
+	// HasHeaders reports whether the current record has any. If not, the values in Headers mean nothing.
+	HasHeaders bool
+	// Scratch holds the heads of a record that is too large to be in memory as a whole.
+	Scratch struct{ Key, Value, HeaderKey [HeadSize]byte }
+}
+
+// InspectedHeader is the last header of the current record with a certain key.
+type InspectedHeader struct {
+	Key     string // shorter than HeadSize
+	Value   []byte // nil if there is no such header
+	Scratch [HeadSize]byte
+}
 
 // findHeaders gives the inspector the headers that it wants. b begins with their count, and has been checked.
 func (p *pass) findHeaders(b []byte) {
@@ -49,7 +70,7 @@ func (p *pass) largeFields(f *fields) (key, value []byte) {
 }
 
 // header passes over a header, and keeps the head of its value if in wants it.
-func (f *fields) header(in *recordhook.Inspector) {
+func (f *fields) header(in *Inspector) {
 	if in == nil {
 		f.head(0, nil)
 	} else {

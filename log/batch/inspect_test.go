@@ -6,8 +6,6 @@ import (
 	"fmt"
 	"math"
 	"testing"
-
-	"gregor/log/recordhook"
 )
 
 func TestInspectorSeesTheHeadsOfAllRecords(t *testing.T) {
@@ -23,7 +21,7 @@ func TestInspectorSeesTheHeadsOfAllRecords(t *testing.T) {
 			b, _ := w.Finish(nil)
 
 			var seen string
-			in := &recordhook.Inspector{Headers: [2]recordhook.Header{{Key: "none"}, {Key: "id"}}}
+			in := &Inspector{Headers: [2]InspectedHeader{{Key: "none"}, {Key: "id"}}}
 			in.Inspect = func(key, value []byte) error {
 				if seen += fmt.Sprintf(" %.2s/%.2s", key, value); in.HasHeaders {
 					seen += fmt.Sprintf("%.2s%.2s", in.Headers[0].Value, in.Headers[1].Value)
@@ -37,7 +35,7 @@ func TestInspectorSeesTheHeadsOfAllRecords(t *testing.T) {
 			c.Inspector = in
 			_, err := c.Check(b, Rules{AfterMax: math.MaxInt64})
 			bad, ok := errors.AsType[*RecordError](err)
-			if !ok || fmt.Sprint(bad.Records) != "[{1 null} {2 null}]" || seen != " kk/vvhh /ww ll/ /xx" {
+			if !ok || fmt.Sprint(bad.Records) != "[{1 null false} {2 null false}]" || seen != " kk/vvhh /ww ll/ /xx" {
 				t.Errorf("codec %d, size %d: saw%s: %v", codec, size, seen, err)
 			}
 		}

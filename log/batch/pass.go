@@ -4,8 +4,6 @@ import (
 	"fmt"
 	"math"
 	"slices"
-
-	"gregor/log/recordhook"
 )
 
 // pass is one walk over the records of a batch.
@@ -17,7 +15,7 @@ type pass struct {
 	bad          []BadRecord
 	badTimestamp bool
 	claimed      bool // the producer says that the broker set the timestamps
-	inspector    *recordhook.Inspector
+	inspector    *Inspector
 }
 
 // plain walks over records that are not compressed.
@@ -132,10 +130,10 @@ func (p *pass) note(tsDelta, offsetDelta int64, noKey bool) error {
 	}
 	switch {
 	case noKey && p.rules.RequireKey:
-		p.refuse(recordhook.NoKey)
+		p.refuse(BadRecord{Message: "Compacted topic cannot accept message without key.", NoKey: true})
 	case p.claimed:
 		p.badTimestamp = true
-		p.refuse("The producer has set the timestamp type to LogAppendTime.")
+		p.refuse(BadRecord{Message: "The producer has set the timestamp type to LogAppendTime."})
 	case !p.rules.LogAppendTime && p.outOfRange(ts):
 		p.badTimestamp = true
 		p.refuseTimestamp(ts)
@@ -162,8 +160,9 @@ func (p *pass) refuseTimestamp(ts int64) {
 		return
 	}
 	r := &p.rules
-	p.refuse(fmt.Sprintf("Timestamp %d is out of range. The timestamp should be within [%d, %d].", ts,
-		saturate(r.Now, -r.BeforeMax), saturate(r.Now, r.AfterMax)))
+	message := fmt.Sprintf("Timestamp %d is out of range. The timestamp should be within [%d, %d].", ts,
+		saturate(r.Now, -r.BeforeMax), saturate(r.Now, r.AfterMax))
+	p.refuse(BadRecord{Message: message})
 }
 
 // saturate is a+b within int64; a is not negative.
@@ -174,9 +173,11 @@ func saturate(a, b int64) int64 {
 	return a + b
 }
 
-func (p *pass) refuse(message string) {
+// refuse notes the verdict on the current record, whose index it fills in.
+func (p *pass) refuse(bad BadRecord) {
 	if len(p.bad) < MaxRecordErrors {
-		p.bad = append(p.bad, BadRecord{Index: int32(p.next), Message: message})
+		bad.Index = int32(p.next)
+		p.bad = append(p.bad, bad)
 	}
 }
 

@@ -5,8 +5,7 @@ import (
 	"math"
 
 	"gregor/log/batch"
-	"gregor/log/mirrorlog"
-	"gregor/log/tierlog"
+	"gregor/log/skipped"
 )
 
 // Rules say what a round of cleaning may remove.
@@ -20,7 +19,7 @@ type Rules struct {
 	// Producers are the last batches of the producers that the log knows.
 	Producers map[int64]LastBatch
 	// Skips are the offsets that the log has skipped. Their empty batches stay, since nothing else shows them.
-	Skips tierlog.Skips
+	Skips skipped.Ranges
 }
 
 // LastBatch is the last batch of a producer.
@@ -227,7 +226,7 @@ func (f *Filter) control(h *batch.Header, b []byte) (bool, error) {
 		f.still = append(f.still, *still)
 	}
 	// Whoever reads the producer state from the batches needs the reset marker for as long as any precede it.
-	return free && h.ProducerID != mirrorlog.ResetProducerID, nil
+	return free && h.ProducerID != batch.ResetProducerID, nil
 }
 
 // lastOfProducer says whether a batch has the state that its producer goes on from: the last sequences, or, where no

@@ -10,12 +10,12 @@ import (
 	"runtime/debug"
 	"slices"
 
+	"gregor/log"
 	"gregor/log/atomicfile"
 	"gregor/log/commit"
 	"gregor/log/internal/commitlog"
 	"gregor/log/internal/manifest"
 	"gregor/log/internal/syncpoint"
-	"gregor/log/kept"
 	"gregor/log/vfs"
 )
 
@@ -224,7 +224,7 @@ func (d *Dir) dropRecords(names []string) {
 	for i, name := range names {
 		shared := d.commitLog.Partition(name)
 		if tp, _ := parseName(name); !wasDeleted[tp] && !slices.Contains(d.replayedElsewhere, tp) {
-			file := fmt.Sprintf("%d-%d%s", d.opts.Now().UnixMilli(), i, kept.Unreplayed)
+			file := fmt.Sprintf("%d-%d%s", d.opts.Now().UnixMilli(), i, log.UnreplayedExt)
 			logger := d.opts.Logger.With("dir", d.Path(), "partition", name)
 			if saved, err := d.saveRecords(shared, d.read[recoveryPoints][tp], file); err != nil {
 				logger.Error("the commit log keeps the newest records of a partition that is not in the directory, because "+

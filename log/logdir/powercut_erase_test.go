@@ -69,15 +69,14 @@ func (h *history) secrets(r *replica) []*stored {
 func (h *history) dropTrimmed(r *replica) {
 	h.t.Helper()
 	h.removal("drop trimmed", r, func(*stored) bool { return false }, func() error {
-		eraser := r.log.Eraser()
-		s, found, err := eraser.Trimmed()
+		s, found, err := r.log.Trimmed()
 		if !found {
 			return err
 		}
-		if err := errors.Join(eraser.Roll(s.Base), r.log.Flush(), h.set.Checkpoint()); err != nil {
+		if err := errors.Join(r.log.Roll(s.Base), r.log.Flush(), h.set.Checkpoint()); err != nil {
 			return err
 		}
-		_, err = eraser.DropTrimmed(h.t.Context(), r.log.StartOffset(), h.set.CheckpointedRecoveryPoint(r.tp))
+		_, err = r.log.DropTrimmed(h.t.Context(), r.log.StartOffset(), h.set.CheckpointedRecoveryPoint(r.tp))
 		return errors.Join(err, r.log.DeleteBelowStart())
 	})
 }
@@ -213,7 +212,7 @@ func TestTrimmedRecordsLeaveTheirSegment(t *testing.T) {
 		if paths := h.copies(h.disk, "/d2", trimmed); len(paths) > 0 {
 			t.Errorf("the trimmed records are still in %v", paths)
 		}
-		if s, found, err := r.log.Eraser().Trimmed(); found || err != nil {
+		if s, found, err := r.log.Trimmed(); found || err != nil {
 			t.Errorf("segment %+v still counts as trimmed, error %v", s, err)
 		}
 		h.stopAndStart()

@@ -278,7 +278,7 @@ func (h *history) randomStep() {
 		h.appendToAll(small)
 		h.appendTogether(h.all, small, medium)
 	case n < 32:
-		h.step("save the hints of "+r.tp.String(), r.log.Hints().Save)
+		h.step("save the hints of "+r.tp.String(), r.log.SaveHints)
 	case n == 32:
 		h.copyBacklog(r)
 	default:

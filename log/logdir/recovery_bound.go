@@ -53,7 +53,7 @@ func (d *Dir) runRenewals() {
 		d.grown.due.armed.Store(false)
 		d.retryCheckpoints(d.checkpointOne(recoveryPoints))
 		for _, l := range dueForHints(partitions, d.opts.renewalBytes) {
-			l.Hints().Save()
+			l.SaveHints()
 			if !d.sleep(hintPause) {
 				return
 			}
@@ -74,7 +74,7 @@ func dueForHints(partitions []*Partition, limit int64) (due []*log.Log) {
 	var sum int64
 	for _, p := range partitions {
 		if l := p.Log(); l != nil {
-			lags = append(lags, lag{l, l.Hints().Lag()})
+			lags = append(lags, lag{l, l.HintsLag()})
 			sum += lags[len(lags)-1].bytes
 		}
 	}
@@ -93,7 +93,7 @@ func dueForHints(partitions []*Partition, limit int64) (due []*log.Log) {
 func (d *Dir) checkTxnIndexes() {
 	for _, p := range d.Partitions() {
 		if l := p.Log(); l != nil && !d.stopped() {
-			l.Hints().CheckTxnIndexes()
+			l.CheckTxnIndexes()
 		}
 	}
 }

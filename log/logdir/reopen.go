@@ -13,7 +13,6 @@ import (
 
 	"gregor/internal/files/osfile"
 	"gregor/log"
-	"gregor/log/kept"
 	"gregor/log/vfs"
 )
 
@@ -111,7 +110,7 @@ func (s *Set) reopenIn(d *Dir, waiting []TopicPartition) (reopened bool) {
 // copyMayFit reports false while the disk lacks room for the copy at which the recovery of p has failed. Each attempt
 // would read the log's tail again, and fill the disk under the other logs.
 func (d *Dir) copyMayFit(p *Partition) bool {
-	needed, ok := errors.AsType[*kept.NoRoomError](p.err)
+	needed, ok := errors.AsType[*log.NoRoomError](p.err)
 	if !ok {
 		return true
 	}
@@ -158,7 +157,7 @@ func (d *Dir) reopen(old *Partition) bool {
 			p.err = fmt.Errorf("log %s has lost %d records that were acknowledged without a sync; restart the broker",
 				p.dir, retry.keep-l.EndOffset())
 		} else if retry.cut {
-			p.err = l.TruncateTo(max(retry.keep, l.Tier().LocalStart()))
+			p.err = l.TruncateTo(max(retry.keep, l.LocalStart()))
 		}
 		if p.err != nil {
 			l.Abandon()
@@ -189,7 +188,7 @@ func (d *Dir) closeOffline(p *Partition) *reopening {
 	keep := max(l.DurableEnd(), l.RecoveryPoint())
 	return &reopening{
 		options: o, keep: keep, cut: l.EndOffset() > keep,
-		rewrite: keep > max(l.RecoveryPoint(), l.Tier().LocalStart()),
+		rewrite: keep > max(l.RecoveryPoint(), l.LocalStart()),
 	}
 }
 

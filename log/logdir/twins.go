@@ -110,7 +110,7 @@ func (s *Set) dropTwin(t, kept *twin) {
 // within says that kept has all that t has: the last batch of t, with its checksum, is in kept at the same offset. What cannot be read is not there.
 func (t *twin) within(kept *twin) bool {
 	own, other := t.p.Log(), kept.p.Log()
-	if own == nil || own.Tier().LocalStart() == t.end {
+	if own == nil || own.LocalStart() == t.end {
 		return true // nothing is in it
 	}
 	if other == nil {

@@ -8,7 +8,7 @@ import (
 	"slices"
 
 	"gregor/internal/invariants"
-	"gregor/log/mirrorlog"
+	"gregor/log/batch"
 )
 
 // Marker is a transaction marker (control batch) of a producer.
@@ -64,7 +64,7 @@ func (s *State) CoordinatorEpoch(id int64) int32 {
 //
 // A marker of producer 2^62 ends a mirror: the state forgets every producer without an open transaction.
 func (s *State) AppendMarker(m Marker, offset, nowMillis int64) (c Completed, ok bool) {
-	if m.ProducerID == mirrorlog.ResetProducerID {
+	if m.ProducerID == batch.ResetProducerID {
 		// The marker gets an entry like any other, so that Transactional still holds for the transactions before it.
 		maps.DeleteFunc(s.producers, func(_ int64, e *entry) bool { return e.txnFirst < 0 })
 	}

@@ -157,17 +157,15 @@ func (t *participant) read(id Partition, p *replica.Partition, epoch int32) posi
 	at.RetentionMs, at.RetentionBytes = retentionOf(conf)
 
 	// Files that have vanished move the start, and must not take their backup along.
-	tier, lost := l.Tier(), l.FirstMissing(0)
-	at.From = min(tier.LocalStart(), lost)
+	lost := l.FirstMissing(0)
+	at.From = min(l.LocalStart(), lost)
 	at.Start = min(l.StartOffset(), lost)
 	at.From = max(at.From, at.Start)
 	at.To = max(l.HighWatermark(), at.From)
 	at.LogEnd = l.EndOffset()
 	at.Tiered = conf.RemoteStorageEnable || at.From > at.Start
 	if at.Tiered {
-		for _, e := range tier.Epochs() {
-			at.Epochs = append(at.Epochs, log.EpochStart(e))
-		}
+		at.Epochs = l.Epochs()
 	}
 	return at
 }

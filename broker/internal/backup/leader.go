@@ -54,7 +54,7 @@ func (s *Service) describeTiered(_ context.Context, _ struct{}) (led []Tiered, e
 		one.RetentionMs, one.RetentionBytes = retentionOf(c)
 		for _, p := range t.Partitions() {
 			if p.Log != nil && p.CheckLeader() == nil {
-				one.Index, one.LocalStart, one.LogStart = p.Index, p.Log.Tier().LocalStart(), p.Log.StartOffset()
+				one.Index, one.LocalStart, one.LogStart = p.Index, p.Log.LocalStart(), p.Log.StartOffset()
 				led = append(led, one)
 			}
 		}

@@ -22,7 +22,7 @@ func mayImport() map[string][]string {
 		"internal/login":    {"internal/config", "internal/files", "internal/login"},
 		"internal/schema":   {"internal/files", "internal/limits", "internal/protocol", "internal/schema"},
 		"internal/admin": {"internal/config", "broker/internal/core/controller", "internal/limits/quota", "log/batch", "internal/admin", "internal/files",
-			"internal/limits", "log/tierlog", "internal/problem/advice", "internal/protocol", "internal/schema"},
+			"internal/limits", "log/skipped", "internal/problem/advice", "internal/protocol", "internal/schema"},
 		"internal/testkit": {"broker/internal/core/peers", "internal/admin/inventory", "internal/problem", "internal/protocol", "log/batch"},
 
 		// Its files share a disk with the logs.

@@ -22,7 +22,7 @@ import (
 	"gregor/log"
 	"gregor/log/diskroom"
 	"gregor/log/logdir"
-	"gregor/log/tierlog"
+	"gregor/log/skipped"
 )
 
 const (
@@ -209,7 +209,7 @@ func skip(l *log.Log, next int64, reason string) error {
 
 // warnIfSkipped tells the operator if a log has continued far beyond the end that it was known to have.
 func (r *Refiller) warnIfSkipped(t target, knownEnd int64) {
-	if next := t.log.EndOffset(); next-knownEnd >= tierlog.MinSkipped {
+	if next := t.log.EndOffset(); next-knownEnd >= skipped.MinOffsets {
 		lostend.WarnOfSkip(r.Logger, t.TopicPartition.String(), next)
 	}
 }

@@ -18,7 +18,6 @@ import (
 	"gregor/log"
 	"gregor/log/batch"
 	"gregor/log/logdir"
-	"gregor/log/mirrorlog"
 	"gregor/log/vfs"
 )
 
@@ -126,14 +125,13 @@ func (part *partition) forgetProducers(l *log.Log) error {
 	if len(l.Producers()) == 0 {
 		return nil
 	}
-	role := l.Mirror()
-	role.Set(true)
-	w, err := role.Open(part.epoch)
+	l.SetMirror(true)
+	w, err := l.OpenMirror(part.epoch)
 	if err != nil {
 		return err
 	}
 	defer w.Close()
-	_, err = w.Stop(mirrorlog.StopOptions{ID: controller.NewID(), StoresFork: true})
+	_, err = w.Stop(log.StopOptions{ID: controller.NewID(), StoresFork: true})
 	return err
 }
 
@@ -146,9 +144,9 @@ func (t *topic) storeForks() {
 	if !slices.ContainsFunc(t.partitions, func(part *partition) bool { return part.End > 0 }) {
 		return
 	}
-	forks := make(mirrorlog.Forks, len(t.partitions))
+	forks := make(log.Forks, len(t.partitions))
 	for i, part := range t.partitions {
-		forks[i] = mirrorlog.Fork{Offset: part.End, LeaderEpoch: part.epoch}
+		forks[i] = log.Fork{Offset: part.End, LeaderEpoch: part.epoch}
 	}
 	t.config[topickey.MirrorForks] = forks.String()
 }

@@ -8,7 +8,7 @@ import (
 	"gregor/log"
 	"gregor/log/batch"
 	"gregor/log/producer"
-	"gregor/log/tierlog"
+	"gregor/log/skipped"
 )
 
 // Writer carries out a plan on a log that nothing else uses meanwhile.
@@ -22,7 +22,7 @@ type Writer struct {
 // Begin takes a new log. Pass Target to extents.Download, and then call Finish.
 func (p *Plan) Begin(l *log.Log) (*Writer, error) {
 	if p.Segments != nil {
-		err := l.Tier().Seed(tierlog.Seed{
+		err := l.Seed(log.Seed{
 			Start: p.Start, Next: p.LocalStart(), Snapshot: p.snapshot, Epochs: encodeEpochs(epochsOf(p.Segments)),
 		})
 		if err != nil {
@@ -87,7 +87,7 @@ func (w *Writer) Finish() error {
 // SkipTo continues a log at a later offset, after an empty batch.
 func SkipTo(l *log.Log, f *log.Follower, next int64) error {
 	epoch, _ := l.LatestEpoch()
-	_, err := f.Append(tierlog.Filler(next-1, next-1, epoch))
+	_, err := f.Append(skipped.Filler(next-1, next-1, epoch))
 	return err
 }
 

@@ -9,7 +9,7 @@ import (
 	"gregor/broker/internal/coordinator/txncoord/txn"
 	"gregor/broker/internal/replication/replica"
 	"gregor/log"
-	"gregor/log/tierlog"
+	"gregor/log/skipped"
 )
 
 // Below transaction version 2, the transactions of a running producer share one epoch. To tell them apart, a leader
@@ -82,7 +82,7 @@ func (r openRecords) sameWriters(other openRecords) bool {
 func skipsAfter(p *replica.Partition, offset int64) bool {
 	end := p.Log.EndOffset()
 	// The first test keeps ordinary writes from listing the segments.
-	return end-offset >= tierlog.MinSkipped && p.Log.Tier().Skips().Count(offset, end) < end-offset
+	return end-offset >= skipped.MinOffsets && p.Log.Skips().Count(offset, end) < end-offset
 }
 
 // run is a series of transactions in one partition, between which the producer has had no other outcome anywhere.

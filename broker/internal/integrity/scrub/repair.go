@@ -276,7 +276,7 @@ func (s *Scrubber) retry(ctx context.Context, id log.SegmentID, d *damagedSegmen
 		})
 		if err == nil && (intact || p.Log.SegmentAt(first) != id) {
 			s.forget(id, intact)
-			if intact && d.rebuild && p.Log.Tier().LocalStart() < next {
+			if intact && d.rebuild && p.Log.LocalStart() < next {
 				s.noteRepair(p, d.damage[0], p.Leadership().Leader)
 			}
 			if intact {

@@ -138,7 +138,7 @@ func (s *Scrubber) find(topic string, index int32) *replica.Partition {
 func (s *Scrubber) checkRange(
 	ctx context.Context, p *replica.Partition, first, next int64, pace func(int) error, done func(outcome, int64),
 ) error {
-	for first = max(first, p.Log.Tier().LocalStart()); first < next; {
+	for first = max(first, p.Log.LocalStart()); first < next; {
 		id := p.Log.SegmentAt(first)
 		result, err := s.check(ctx, p, id, log.ScrubOptions{Pace: pace})
 		switch {

@@ -13,7 +13,6 @@ import (
 	"gregor/log"
 	"gregor/log/atomicfile"
 	"gregor/log/diskroom"
-	"gregor/log/kept"
 	"gregor/log/logdir"
 	"gregor/log/vfs"
 )
@@ -49,19 +48,19 @@ func CopyUnconfirmed(fsys vfs.FS, l *log.Log, from int64) (path string, err erro
 	if err != nil {
 		return "", err
 	}
-	for _, e := range kept.Surplus(entries, kept.Unconfirmed) {
+	for _, e := range log.SurplusKept(entries, log.UnconfirmedExt) {
 		_ = fsys.Remove(filepath.Join(l.Dir(), e.Name())) // the next copy tries again
 	}
 	epoch, _ := l.LatestEpoch()
 	err = eachSegment(l, from, math.MaxInt64, func(base int64, batches *io.SectionReader) error {
-		path = filepath.Join(l.Dir(), fmt.Sprintf("%020d-%d%s", base, epoch, kept.Unconfirmed))
+		path = filepath.Join(l.Dir(), fmt.Sprintf("%020d-%d%s", base, epoch, log.UnconfirmedExt))
 		return writeFile(fsys, path, batches)
 	})
 	return path, err
 }
 
 func eachSegment(l *log.Log, from, to int64, do func(base int64, batches *io.SectionReader) error) error {
-	for from = max(from, l.Tier().LocalStart()); from < min(to, l.EndOffset()); {
+	for from = max(from, l.LocalStart()); from < min(to, l.EndOffset()); {
 		slice, err := l.Read(from, math.MaxInt, log.ToLogEnd, true)
 		if err != nil {
 			return err

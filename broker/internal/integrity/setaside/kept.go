@@ -16,7 +16,7 @@ import (
 	"gregor/broker/internal/core/decision"
 	"gregor/broker/internal/core/relay"
 	"gregor/internal/protocol"
-	"gregor/log/kept"
+	"gregor/log"
 	"gregor/log/logdir"
 	"gregor/log/vfs"
 )
@@ -43,7 +43,7 @@ const asideSuffix = ".aside"
 
 // kinds lists what is set aside in a log directory itself. Package kept lists the files of a partition.
 var kinds = []kind{
-	{fileOfLogDir, "*" + kept.Unreplayed, true, "the newest records of a partition that was gone after a crash"},
+	{fileOfLogDir, "*" + log.UnreplayedExt, true, "the newest records of a partition that was gone after a crash"},
 	{fileOfLogDir, "gregor-commitlog.stale", false, "a commit log that was damaged or out of date"},
 	{fileOfLogDir, "*" + asideSuffix + "[0-9]*", false, "a file that kept the broker from starting, or was out of date"},
 	{dirOfLogDir, "*-stray", true, "a replica that was replaced; after an accepted loss, an unclean election or two " +
@@ -59,7 +59,7 @@ var (
 // kindOf matches no symbolic link.
 func kindOf(e fs.DirEntry, places ...place) (kind, bool) {
 	if slices.Contains(places, fileOfPartition) {
-		k, ok := kept.Of(e.Name())
+		k, ok := log.KeptKindOf(e.Name())
 		return kind{place: fileOfPartition, records: true, reason: k.Reason}, ok && e.Type().IsRegular()
 	}
 	for _, k := range kinds {

@@ -9,7 +9,6 @@ import (
 	"gregor/broker/internal/storage/committed"
 	"gregor/log"
 	"gregor/log/batch"
-	"gregor/log/mirrorlog"
 )
 
 // searchedOffsets is how much of a log's end a failover searches for COMMIT markers.
@@ -19,20 +18,20 @@ const searchedOffsets = 1 << 16
 // records. Only there does an epoch name one transaction. In version 1, no log tells which transaction a marker in
 // another partition has ended.
 type commitSearch struct {
-	wanted map[mirrorlog.Producer]bool
-	open   map[int64]mirrorlog.Producer // by id
-	found  []mirrorlog.Producer
+	wanted map[log.Producer]bool
+	open   map[int64]log.Producer // by id
+	found  []log.Producer
 }
 
 // searchCommits returns those of the wanted transactions that are committed between two offsets.
 func searchCommits(
-	ctx context.Context, l wholelog.Log, from, end int64, wanted map[mirrorlog.Producer]bool,
-) (_ []mirrorlog.Producer, err error) {
+	ctx context.Context, l wholelog.Log, from, end int64, wanted map[log.Producer]bool,
+) (_ []log.Producer, err error) {
 	if len(wanted) == 0 {
 		return nil, nil
 	}
-	s := commitSearch{wanted: wanted, open: map[int64]mirrorlog.Producer{}}
-	for from = max(from, l.StartOffset(), l.Tier().Skips().Move(end, -searchedOffsets)); from < end; {
+	s := commitSearch{wanted: wanted, open: map[int64]log.Producer{}}
+	for from = max(from, l.StartOffset(), l.Skips().Move(end, -searchedOffsets)); from < end; {
 		if from, err = s.readSegment(ctx, l, from); err != nil {
 			return nil, err // a reset marker may follow what was found
 		}
@@ -69,17 +68,17 @@ func (s *commitSearch) readSegment(ctx context.Context, l committed.Log, from in
 func (s *commitSearch) visit(b []byte) {
 	h, _ := batch.ReadHeader(b) // Slice.Headers has checked it
 	switch {
-	case h.ProducerID == mirrorlog.ResetProducerID:
+	case h.ProducerID == batch.ResetProducerID:
 		s.found = nil // those were the producers of a third cluster
 	case !h.Control():
-		s.open[h.ProducerID] = mirrorlog.Producer{ID: h.ProducerID, Epoch: h.ProducerEpoch}
+		s.open[h.ProducerID] = log.Producer{ID: h.ProducerID, Epoch: h.ProducerEpoch}
 	default:
 		p, open := s.open[h.ProducerID]
 		delete(s.open, h.ProducerID)
 		if !open || !s.wanted[p] || h.ProducerEpoch != p.Epoch+1 || batch.Verify(b) != nil {
 			return
 		}
-		if marker, _ := mirrorlog.ReadMarker(b); marker.Commit {
+		if marker, _ := log.ReadMarker(b); marker.Commit {
 			s.found = append(s.found, p)
 		}
 	}

@@ -13,7 +13,7 @@ import (
 	"gregor/internal/config/systemtopic"
 	"gregor/internal/protocol/mirrorapi"
 	"gregor/internal/protocol/topickey"
-	"gregor/log/mirrorlog"
+	"gregor/log"
 )
 
 // readHistories returns what the source tells of the topics' own mirrors. A topic that it does not describe is left out.
@@ -79,7 +79,7 @@ func (r *round) leftBehindAdvice(t topic, deliveryTarget bool) string {
 
 // adoptedSince reports whether the source has made a mirror of its topic after the stop here, as on the way back.
 func adoptedSince(stop *link.Stop, there link.History) bool {
-	for n, fork := range mirrorlog.ParseForks(there.Forks) {
+	for n, fork := range log.ParseForks(there.Forks) {
 		var here int64
 		if n < len(stop.Forks) {
 			here = stop.Forks[n]

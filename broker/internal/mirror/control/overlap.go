@@ -12,7 +12,7 @@ import (
 	"gregor/broker/internal/mirror/link"
 	"gregor/broker/internal/mirror/remote"
 	"gregor/internal/protocol/mirrorapi"
-	"gregor/log/mirrorlog"
+	"gregor/log"
 )
 
 // A leader follows the source's log start even past its own end, where it has no record left to compare. That is right
@@ -84,11 +84,11 @@ func (m *Manager) withoutOverlap(
 
 // unguardedForks returns the source's forks of a compacted topic. Unless a marker stays there, compaction can remove
 // every record by which the leaders would see that the logs differ above them.
-func (m *Manager) unguardedForks(name string, there link.History) mirrorlog.Forks {
+func (m *Manager) unguardedForks(name string, there link.History) log.Forks {
 	if t := m.Catalog.ByName(name); t == nil || !t.Config().CleanupPolicy.Compact {
 		return nil
 	}
-	return mirrorlog.ParseForks(there.Forks)
+	return log.ParseForks(there.Forks)
 }
 
 // resumable leaves out the failed topics that must stay so, and says why.

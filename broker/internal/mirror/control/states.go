@@ -14,7 +14,7 @@ import (
 	"gregor/internal/invariants"
 	"gregor/internal/protocol/mirrorapi"
 	"gregor/internal/protocol/topickey"
-	"gregor/log/mirrorlog"
+	"gregor/log"
 )
 
 // topic is a local topic of a link, as it was at one moment.
@@ -25,8 +25,8 @@ type topic struct {
 	record link.Record
 
 	// These are for move to store.
-	committed link.Producers  // with Stopping
-	forks     mirrorlog.Forks // with Promoted
+	committed link.Producers // with Stopping
+	forks     log.Forks      // with Promoted
 }
 
 // topic reports false if the link has no local topic of that name.

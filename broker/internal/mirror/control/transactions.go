@@ -15,15 +15,14 @@ import (
 	"gregor/broker/internal/replication/wholelog"
 	"gregor/internal/protocol/mirrorapi"
 	"gregor/log"
-	"gregor/log/mirrorlog"
 )
 
 // Partitions are copied independently, so a failover may find a transaction open in one and committed in another. It
 // then commits it in both. See docs/design/mirror.md.
 
 const (
-	openQuestion    = relay.Question[transactionScope, map[string][]mirrorlog.Producer]("mirror.open")
-	commitsQuestion = relay.Question[commitsRequest, []mirrorlog.Producer]("mirror.commits")
+	openQuestion    = relay.Question[transactionScope, map[string][]log.Producer]("mirror.open")
+	commitsQuestion = relay.Question[commitsRequest, []log.Producer]("mirror.commits")
 
 	// historyRounds is after how many rounds the history of a source's topic is read again.
 	historyRounds = 12
@@ -35,8 +34,8 @@ const (
 type transactionScope map[string]link.History
 
 type commitsRequest struct {
-	Scope transactionScope     `json:"scope"`
-	Open  []mirrorlog.Producer `json:"open"`
+	Scope transactionScope `json:"scope"`
+	Open  []log.Producer   `json:"open"`
 }
 
 // storeHistories keeps, for a failover, which records the source has itself copied from a third cluster.
@@ -75,7 +74,7 @@ func (w *worker) committedElsewhere(ctx context.Context) (map[string]link.Produc
 		}
 	}
 	replies, openErr := askAll(ctx, w.Self(), openQuestion, request.Scope, w.manager.openTransactions)
-	openIn := map[mirrorlog.Producer][]string{}
+	openIn := map[log.Producer][]string{}
 	for _, reply := range replies {
 		for name, producers := range reply.Value {
 			for _, p := range producers {
@@ -88,7 +87,7 @@ func (w *worker) committedElsewhere(ctx context.Context) (map[string]link.Produc
 	}
 	request.Open = slices.Collect(maps.Keys(openIn))
 	commits, commitsErr := askAll(ctx, w.Self(), commitsQuestion, request, w.manager.findCommits)
-	lists := map[string][]mirrorlog.Producer{}
+	lists := map[string][]log.Producer{}
 	for _, reply := range commits {
 		for _, p := range reply.Value {
 			for _, name := range api.Distinct(openIn[p]) {
@@ -112,7 +111,7 @@ func (m *Manager) ledIn(scope transactionScope) iter.Seq2[*replica.Partition, in
 			if t == nil || t.Config().Mirror == "" {
 				continue
 			}
-			forks := mirrorlog.ParseForks(history.Forks)
+			forks := log.ParseForks(history.Forks)
 			for _, p := range t.Partitions() {
 				if p.CheckLeader() == nil && !yield(p, forks.Of(p.Index).Offset) {
 					return
@@ -122,19 +121,19 @@ func (m *Manager) ledIn(scope transactionScope) iter.Seq2[*replica.Partition, in
 	}
 }
 
-func (m *Manager) openTransactions(_ context.Context, scope transactionScope) (map[string][]mirrorlog.Producer, error) {
-	open := map[string][]mirrorlog.Producer{}
+func (m *Manager) openTransactions(_ context.Context, scope transactionScope) (map[string][]log.Producer, error) {
+	open := map[string][]log.Producer{}
 	for p, from := range m.ledIn(scope) {
 		for _, known := range p.Log.OpenTransactions() {
 			if known.TxnFirstOffset >= max(from, 0) {
-				open[p.Topic.Name] = append(open[p.Topic.Name], mirrorlog.Producer{ID: known.ProducerID, Epoch: known.Epoch})
+				open[p.Topic.Name] = append(open[p.Topic.Name], log.Producer{ID: known.ProducerID, Epoch: known.Epoch})
 			}
 		}
 	}
 	return open, nil
 }
 
-func (m *Manager) findCommits(ctx context.Context, r commitsRequest) (found []mirrorlog.Producer, last error) {
+func (m *Manager) findCommits(ctx context.Context, r commitsRequest) (found []log.Producer, last error) {
 	ctx, cancel := context.WithTimeout(ctx, relay.GatherTimeout*3/4) // what is found later would not count
 	defer cancel()
 	undecided := map[int64][]int16{}
@@ -156,13 +155,13 @@ func (m *Manager) findCommits(ctx context.Context, r commitsRequest) (found []mi
 }
 
 // passed returns the transactions whose producers have reached a later epoch in l.
-func passed(l *log.Log, epochs map[int64][]int16) map[mirrorlog.Producer]bool {
-	wanted := map[mirrorlog.Producer]bool{}
+func passed(l *log.Log, epochs map[int64][]int16) map[log.Producer]bool {
+	wanted := map[log.Producer]bool{}
 	for id, open := range epochs {
 		known, ok := l.Producer(id)
 		for _, epoch := range open {
 			if ok && known.Epoch > epoch {
-				wanted[mirrorlog.Producer{ID: id, Epoch: epoch}] = true
+				wanted[log.Producer{ID: id, Epoch: epoch}] = true
 			}
 		}
 	}

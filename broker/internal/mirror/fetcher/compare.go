@@ -7,7 +7,6 @@ import (
 	"slices"
 
 	"gregor/log/batch"
-	"gregor/log/mirrorlog"
 )
 
 // comparison is the search for the last record that both logs have. It begins with the last offset. Where compaction
@@ -54,9 +53,9 @@ func (f *fetcher) endRange(c *cursor) error {
 	if !c.comparison.matched && c.truncation != nil {
 		return c.truncation
 	}
-	start, end := max(c.Log.Tier().LocalStart(), c.currentStatus().sourceStart), c.Log.EndOffset()
+	start, end := max(c.Log.LocalStart(), c.currentStatus().sourceStart), c.Log.EndOffset()
 	if from := c.comparison.from; !c.comparison.matched && from > start {
-		skips := c.Log.Tier().Skips()
+		skips := c.Log.Skips()
 		compared := max(skips.Count(from, end), 1)
 		f.compareRange(c, max(start, skips.Move(from, -compared)), from)
 	} else if c.rejoin != nil {
@@ -108,7 +107,7 @@ func (c *cursor) compareBatch(theirs []byte, e batch.Entry, offset int64) error 
 
 func isResetMarker(b []byte) bool {
 	h, err := batch.ReadHeader(b)
-	return err == nil && h.ProducerID == mirrorlog.ResetProducerID && h.Count > 0
+	return err == nil && h.ProducerID == batch.ResetProducerID && h.Count > 0
 }
 
 // compareRecords compares the offsets that two batches have in common. Compaction on either side may have removed any

@@ -15,7 +15,6 @@ import (
 	"gregor/internal/protocol/mirrorapi"
 	"gregor/internal/testkit/seedtest"
 	"gregor/log/batch"
-	"gregor/log/mirrorlog"
 )
 
 func TestCopiesGapsAndLogStarts(t *testing.T) {
@@ -358,7 +357,7 @@ func FuzzReadRun(f *testing.F) {
 }
 
 func TestComparisonStepsBackToACommonRecord(t *testing.T) {
-	resetMarker := batch.AppendMarker(nil, batch.Producer{ID: mirrorlog.ResetProducerID}, 1, 0, false)
+	resetMarker := batch.AppendMarker(nil, batch.Producer{ID: batch.ResetProducerID}, 1, 0, false)
 	batch.Stamp(resetMarker, 30, 0)
 	for name, diverge := range map[string]func(*sourceLog){
 		"":       func(*sourceLog) {},

@@ -3,7 +3,7 @@ package fetcher
 import (
 	"gregor/internal/invariants"
 	"gregor/internal/protocol/mirrorapi"
-	"gregor/log/mirrorlog"
+	"gregor/log"
 )
 
 // The functions in this file run only behind invariants.Enabled. Once a writer is void, others may change its log. So a
@@ -40,7 +40,7 @@ func (c *cursor) assertCopied(r run, taken int) {
 
 // assertStopped checks that the reported end of a stop is the log end. A promotion waits only for that offset to be
 // committed.
-func (p *partition) assertStopped(stopped mirrorlog.Stopped) {
+func (p *partition) assertStopped(stopped log.Stopped) {
 	if end := p.Log.EndOffset(); end != stopped.End && p.writer.Err() == nil {
 		invariants.Failf("mirror partition %s ends at offset %d after the stop %+v", p.ID(), end, stopped)
 	}

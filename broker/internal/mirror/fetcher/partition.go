@@ -15,7 +15,6 @@ import (
 	"gregor/internal/invariants"
 	"gregor/internal/protocol/mirrorapi"
 	"gregor/log"
-	"gregor/log/mirrorlog"
 )
 
 // partition is a mirror partition under one local leader epoch and one state of its topic.
@@ -23,7 +22,7 @@ type partition struct {
 	*replica.Partition
 	state  link.Topic
 	epoch  int32
-	writer mirrorlog.Writer
+	writer *log.MirrorWriter
 	router *router // nil unless it is being copied
 	ended  atomic.Bool
 	totals *totals
@@ -46,7 +45,7 @@ type status struct {
 	progress
 	confirmed, verified bool
 	reason, failure     string
-	stopped             *mirrorlog.Stopped
+	stopped             *log.Stopped
 }
 
 // failure is an error after which copying must not go on.
@@ -57,7 +56,7 @@ func failf(format string, args ...any) error { return failure{fmt.Errorf(format,
 // openPartition returns nil if the leadership or the state has changed again, of which the manager will be told.
 func openPartition(local *replica.Partition, state link.Topic, previous *partition) *partition {
 	epoch := local.LeaderEpoch()
-	writer, err := local.Log.Mirror().Open(epoch)
+	writer, err := local.Log.OpenMirror(epoch)
 	if err != nil {
 		return nil
 	}
@@ -109,7 +108,7 @@ func (p *partition) stop() error {
 	if invariants.Enabled {
 		p.assertMayWrite(mirrorapi.Stopping)
 	}
-	stopped, err := p.writer.Stop(mirrorlog.StopOptions{
+	stopped, err := p.writer.Stop(log.StopOptions{
 		ID: p.Topic.ID, StoresFork: p.state.StoresForks, Committed: p.state.Committed.List(),
 	})
 	if err != nil {

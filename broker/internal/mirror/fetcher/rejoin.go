@@ -4,8 +4,8 @@ import (
 	"fmt"
 	"slices"
 
+	"gregor/log"
 	"gregor/log/batch"
-	"gregor/log/mirrorlog"
 )
 
 // rejoin is the way back for a log that has ended the transactions which were open at a failover by itself. Above the
@@ -17,15 +17,15 @@ type rejoin struct {
 }
 
 type stopMarker struct {
-	mirrorlog.Marker
+	log.Marker
 	batch []byte
 }
 
 // standsIn reports whether two different batches at one offset are markers that may mean the same. If the local log
 // ends with such a marker, the comparison is followed by a rejoin, which decides that.
 func (c *cursor) standsIn(ourBatch, theirBatch []byte) bool {
-	ours, ourOK := mirrorlog.ReadMarker(ourBatch)
-	theirs, theirOK := mirrorlog.ReadMarker(theirBatch)
+	ours, ourOK := log.ReadMarker(ourBatch)
+	theirs, theirOK := log.ReadMarker(theirBatch)
 	switch {
 	case !ourOK || !theirOK || ours.Offset != theirs.Offset:
 		return false
@@ -50,7 +50,7 @@ func (f *fetcher) collectMarkers(c *cursor, batches []byte) error {
 		if err := batch.Verify(b); err != nil {
 			return damaged(next, err)
 		}
-		m, _ := mirrorlog.ReadMarker(b)
+		m, _ := log.ReadMarker(b)
 		if m.Stop == nil || m.Offset != next {
 			return diverged(r.fork)
 		}
@@ -64,13 +64,13 @@ func (f *fetcher) collectMarkers(c *cursor, batches []byte) error {
 }
 
 func (f *fetcher) finishRejoin(c *cursor) error {
-	var ours []mirrorlog.Marker
+	var ours []log.Marker
 	for offset := c.rejoin.fork; offset < c.Log.EndOffset(); offset++ {
 		b, err := c.writer.BatchAt(offset)
 		if err != nil {
 			return err
 		}
-		m, ok := mirrorlog.ReadMarker(b)
+		m, ok := log.ReadMarker(b)
 		if !ok || m.Offset != offset {
 			return diverged(offset)
 		}
@@ -92,7 +92,7 @@ func (f *fetcher) finishRejoin(c *cursor) error {
 
 // missing returns the source's markers for the transactions that ours leave open, moved to the offsets after ours. The
 // two sides may have ended the transactions in another order, so copying on from there could skip one.
-func (r *rejoin) missing(ours []mirrorlog.Marker) (batches []byte, _ error) {
+func (r *rejoin) missing(ours []log.Marker) (batches []byte, _ error) {
 	committed := map[int64]bool{}
 	for _, m := range slices.Backward(ours) { // a producer's first marker decides
 		committed[m.Producer.ID] = m.Commit

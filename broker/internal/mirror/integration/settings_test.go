@@ -104,7 +104,7 @@ func withStore(t testing.TB) []string {
 
 func (s *side) awaitLocalStart(offset int64) {
 	s.T.Helper()
-	waittest.Until(s.T, func() error { return waittest.Equal(s.broker.Topic("t").Partition(0).Log.Tier().LocalStart(), offset) })
+	waittest.Until(s.T, func() error { return waittest.Equal(s.broker.Topic("t").Partition(0).Log.LocalStart(), offset) })
 }
 
 func TestAMirrorIsTiered(t *testing.T) {

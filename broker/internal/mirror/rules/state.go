@@ -5,7 +5,7 @@ import (
 
 	"gregor/broker/internal/mirror/link"
 	"gregor/internal/protocol/mirrorapi"
-	"gregor/log/mirrorlog"
+	"gregor/log"
 )
 
 // Next returns a topic in another state, and false if it is there already or cannot go there.
@@ -96,10 +96,10 @@ func (reports Reports) Stop() *link.Stop {
 }
 
 // Forks returns the forks of partitions that have all stopped.
-func (reports Reports) Forks() mirrorlog.Forks {
-	forks := make(mirrorlog.Forks, len(reports))
+func (reports Reports) Forks() log.Forks {
+	forks := make(log.Forks, len(reports))
 	for i, r := range reports {
-		forks[i] = mirrorlog.Fork{Offset: r.Fork, LeaderEpoch: r.LeaderEpoch, Marked: r.End > r.Fork}
+		forks[i] = log.Fork{Offset: r.Fork, LeaderEpoch: r.LeaderEpoch, Marked: r.End > r.Fork}
 	}
 	return forks
 }

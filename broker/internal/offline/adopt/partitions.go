@@ -11,7 +11,6 @@ import (
 	"gregor/log"
 	"gregor/log/batch"
 	"gregor/log/logdir"
-	"gregor/log/mirrorlog"
 	"gregor/log/producer"
 	"gregor/log/vfs"
 )
@@ -246,7 +245,7 @@ func (in *inspection) damaged(d *log.CorruptError, offset int64, clean bool, rec
 
 // noteProducer keeps an id that a log has from being handed out again.
 func (in *inspection) noteProducer(id int64) {
-	if id != mirrorlog.ResetProducerID {
+	if id != batch.ResetProducerID {
 		in.maxID = max(in.maxID, id)
 	}
 }

@@ -11,7 +11,7 @@ import (
 	"gregor/internal/config"
 	"gregor/internal/config/systemtopic"
 	"gregor/internal/meta/kraft"
-	"gregor/log/tierlog"
+	"gregor/log"
 )
 
 // configure gives each topic its own settings.
@@ -149,7 +149,7 @@ func (in *inspection) tieredByGregor(topic string) bool {
 			if p.Topic != topic {
 				continue
 			}
-			if _, err := in.FS.Stat(filepath.Join(s.Path, p.TopicPartition.String(), tierlog.MarkDir)); err == nil {
+			if _, err := in.FS.Stat(filepath.Join(s.Path, p.TopicPartition.String(), log.TierDir)); err == nil {
 				return true
 			}
 		}

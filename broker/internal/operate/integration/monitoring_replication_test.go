@@ -8,7 +8,7 @@ import (
 	"gregor/broker/internal/testkit/kafkatest"
 	"gregor/internal/testkit/waittest"
 	"gregor/log/batch"
-	"gregor/log/tierlog"
+	"gregor/log/skipped"
 )
 
 func TestReplicaLag(t *testing.T) {
@@ -81,7 +81,7 @@ func TestGroupLagOnAFollower(t *testing.T) {
 		// Skipped offsets are no lag, whether the leader reports them or the former follower finds them in its own log.
 		p := leader.Partition("a", 0)
 		_, err := p.Log.AppendSet(p.LeaderEpoch(), func(end int64) ([]byte, error) {
-			return tierlog.Filler(end, end+tierlog.MinSkipped-1, 0), nil
+			return skipped.Filler(end, end+skipped.MinOffsets-1, 0), nil
 		})
 		brokertest.Must(t, err)
 		leader.Dial().Produce("a", 0, kafkatest.Batch(t, batch.None, record))

@@ -18,7 +18,6 @@ import (
 	"gregor/broker/internal/storage/committed"
 	"gregor/log"
 	"gregor/log/batch"
-	"gregor/log/mirrorlog"
 )
 
 const (
@@ -102,7 +101,7 @@ func (e *Engine) hasCommitted(ctx context.Context, q batchQuery) (bool, error) {
 		return false, err
 	}
 	if !found {
-		if found, err = search(ctx, wholelog.Searching(ctx, p), p.Log.Mirror().FirstLocal(), q); err != nil {
+		if found, err = search(ctx, wholelog.Searching(ctx, p), p.Log.FirstLocal(), q); err != nil {
 			return false, err
 		}
 	}
@@ -150,7 +149,7 @@ func searchSegment(
 		if err := errors.Join(err, ctx.Err()); err != nil {
 			return 0, false, err
 		}
-		found = found && entry.TransactionalProducer != mirrorlog.ResetProducerID
+		found = found && entry.TransactionalProducer != batch.ResetProducerID
 		if next = entry.LastOffset + 1; entry.Magic < 2 || entry.Control {
 			continue
 		}

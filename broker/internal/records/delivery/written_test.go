@@ -6,7 +6,6 @@ import (
 
 	"gregor/log"
 	"gregor/log/batch"
-	"gregor/log/mirrorlog"
 	"gregor/log/vfs/crashfs"
 )
 
@@ -20,9 +19,9 @@ func TestSearchIgnoresWhatAMirrorHasCopied(t *testing.T) {
 	l, err := log.Open(log.Options{FS: crashfs.New(), Dir: "/t-0", LogStart: -1})
 	must(err)
 	defer l.Abandon()
-	l.Mirror().Set(true)
+	l.SetMirror(true)
 	must(l.Lead(0, log.NoLimit))
-	mirror, err := l.Mirror().Open(0)
+	mirror, err := l.OpenMirror(0)
 	must(err)
 	for _, promoted := range []bool{false, true} {
 		var b batch.Builder
@@ -30,7 +29,7 @@ func TestSearchIgnoresWhatAMirrorHasCopied(t *testing.T) {
 		b.Append(1000, nil, nil)
 		records, _ := b.Finish(nil)
 		if _, err = mirror.Append(records); err == nil && !promoted {
-			_, err = mirror.Stop(mirrorlog.StopOptions{})
+			_, err = mirror.Stop(log.StopOptions{})
 		}
 		must(err, l.Flush())
 		if found, err := search(t.Context(), l, 0, batchQuery{ProducerID: 7}); err != nil || found != promoted {

@@ -180,7 +180,7 @@ func TestTieredSegmentLeavesDuringACommittedRead(t *testing.T) {
 	kafkatest.WantCode(t, "abort", txn.End(false), nil)
 	waittest.For(t, func() bool { return p.Log.LastStable() == 2 })
 	leave := func(slice log.Slice) (size int, transactional bool, _ error) {
-		if p.Log.Tier().LocalStart() == 0 {
+		if p.Log.LocalStart() == 0 {
 			tieredtest.Fill(b.Broker, jobTopic, 2)
 			tieredtest.AwaitLocalStart(b.Broker, jobTopic, 2)
 		}

@@ -235,7 +235,7 @@ func (l offsetLookup) offset(ctx context.Context) offsetResult {
 		out.Timestamp, out.Offset, out.LeaderEpoch = found.Timestamp, found.Offset, found.LeaderEpoch
 	}
 	if len(protocol.Tagged(&l.in.UnknownTags, protocol.SkipsTag)) > 0 {
-		if skips := p.Log.Tier().Skips(); skips != nil {
+		if skips := p.Log.Skips(); skips != nil {
 			out.UnknownTags.Set(protocol.SkipsTag, skips.Encode())
 		}
 	}
@@ -264,7 +264,7 @@ func stableEndMayFall(p *replica.Partition, stable int64) bool {
 	}
 	// While the ISR is below its minimum, the replicas outside it are eligible too. They may stay away for long, so they
 	// count only if a transaction is known to have lost its beginning.
-	allCount := p.UnderMinISR() && p.Log.Tier().UndecidedBelow(stable)
+	allCount := p.UnderMinISR() && p.Log.UndecidedBelow(stable)
 	lacksStart := func(f isr.Follower) bool { return (f.InSync || allCount) && f.LogStart < stable }
 	if !slices.ContainsFunc(p.Followers(), lacksStart) {
 		return false

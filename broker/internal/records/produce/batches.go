@@ -9,7 +9,6 @@ import (
 	"gregor/internal/config"
 	"gregor/log"
 	"gregor/log/batch"
-	"gregor/log/recordhook"
 )
 
 // appendMode is what an append depends on besides the batch.
@@ -69,7 +68,7 @@ const maxSmallDecoder = 512 << 10
 
 // check validates a batch against the rules of its topic. The inspector may be nil.
 func (h *Handler) check(
-	conf *config.Topic, records []byte, rules batch.Rules, inspector *recordhook.Inspector,
+	conf *config.Topic, records []byte, rules batch.Rules, inspector *batch.Inspector,
 ) (batch.Header, error) {
 	need := workspace.ToDecompress(records)
 	lease, err := h.config.Workspace.Reserve(need)

@@ -27,7 +27,6 @@ import (
 	"gregor/log"
 	"gregor/log/batch"
 	"gregor/wire"
-	"gregor/wire/deferred"
 )
 
 // The first versions of Produce with a feature.
@@ -94,7 +93,7 @@ type request struct {
 	body     *kmsg.ProduceRequest
 	txn      transaction
 	stopping <-chan struct{} // closed when the broker stops
-	slot     *deferred.Slot  // nil if the connection does not commit for this request
+	slot     *wire.Deferred  // nil if the connection does not commit for this request
 	conn     *wire.ConnInfo  // nil for a request from inside the broker, which is never pipelined
 	waits    []commitWait    // the batches that the response must wait for
 }

@@ -16,7 +16,6 @@ import (
 	"gregor/broker/internal/replication/replica"
 	"gregor/internal/config"
 	"gregor/log/batch"
-	"gregor/log/recordhook"
 )
 
 const (
@@ -96,7 +95,7 @@ func reasonOfInvalid(err error, conf *config.Topic) refusal.Reason {
 	switch {
 	case conf.Restoring:
 		return refusal.Restoring
-	case bad != nil && len(bad.Records) > 0 && bad.Records[0].Message == recordhook.NoKey:
+	case bad != nil && len(bad.Records) > 0 && bad.Records[0].NoKey:
 		return refusal.NoKey
 	case errors.As(err, new(validation.Rejection)):
 		return refusal.NoSchema

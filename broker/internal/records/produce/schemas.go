@@ -11,7 +11,6 @@ import (
 	"gregor/broker/internal/replication/replica"
 	"gregor/internal/config"
 	"gregor/log/batch"
-	"gregor/log/recordhook"
 )
 
 // checkNotRegistry keeps the registry the only writer of its topic.
@@ -30,7 +29,7 @@ func (h *Handler) checkWithSchemas(
 	if !validation.Required(conf) {
 		return h.check(conf, records, rules, nil)
 	}
-	err = h.config.Schemas.Validate(topic, conf, t.guard.Unlocked, func(i *recordhook.Inspector) (err error) {
+	err = h.config.Schemas.Validate(topic, conf, t.guard.Unlocked, func(i *batch.Inspector) (err error) {
 		header, err = h.check(conf, records, rules, i)
 		return err
 	})
@@ -42,7 +41,7 @@ func (h *Handler) checkSetSchemas(topic string, conf *config.Topic, set []byte, 
 	if !validation.Required(conf) {
 		return nil
 	}
-	return h.config.Schemas.Validate(topic, conf, t.guard.Unlocked, func(i *recordhook.Inspector) error {
+	return h.config.Schemas.Validate(topic, conf, t.guard.Unlocked, func(i *batch.Inspector) error {
 		lease, err := h.config.Workspace.Reserve(workspace.ToDecompress(set))
 		if err != nil {
 			return err
@@ -56,7 +55,7 @@ func (h *Handler) checkSetSchemas(topic string, conf *config.Topic, set []byte, 
 }
 
 // inspectSet stops at the first record that is rejected, since the old versions of Produce cannot list records.
-func inspectSet(reader *batch.Reader, set []byte, limit int64, i *recordhook.Inspector) error {
+func inspectSet(reader *batch.Reader, set []byte, limit int64, i *batch.Inspector) error {
 	i.HasHeaders = false
 	var r batch.Record
 	for len(set) > batch.MagicPos {

@@ -30,7 +30,7 @@ func (s *sharePartition) countLoss(reason unfinished.Reason, lost sharepartition
 // withoutSkipped leaves the offsets that a restore has skipped out of a loss that ends before the given offset.
 func (s *sharePartition) withoutSkipped(lost sharepartition.Lost, end int64) sharepartition.Lost {
 	if lost.Records > 0 {
-		skips := s.partition.Log.Tier().Skips()
+		skips := s.partition.Log.Skips()
 		lost.Records = min(lost.Records, skips.Count(lost.First, end))
 		lost.First = skips.Next(lost.First)
 	}

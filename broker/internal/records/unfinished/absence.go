@@ -84,7 +84,7 @@ func (w *Watcher) judgeExpiringOffsets(
 		if o.Waived {
 			a.Held += w.heldBytes(ctx, p, o.Group)
 		} else if next := search(lag.Position{Partition: p, Offset: first}); next.Offset < end {
-			a.Unread += p.Log.Tier().Skips().Count(next.Offset, end)
+			a.Unread += p.Log.Skips().Count(next.Offset, end)
 			a.ExpiresMs = min(cmp.Or(a.ExpiresMs, math.MaxInt64), o.ExpiresMs)
 		}
 		if a != (absence{}) {

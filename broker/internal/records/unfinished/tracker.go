@@ -184,7 +184,7 @@ func (t *Tracker) updateAll(offsets map[string]*groupOffsets) {
 
 func (t *Tracker) update(p *replica.Partition, known *tracked, offsets map[string]*groupOffsets) {
 	start, named := p.Log.StartOffset(), p.Topic.Config().RetentionGroups
-	skips := p.Log.Tier().Skips()
+	skips := p.Log.Skips()
 	if len(named) == 0 {
 		t.config.Losses.Add("", p, DeadLetterDeleted, known.start, skips.Count(known.start, start))
 	}

@@ -95,7 +95,7 @@ func (w *Watcher) countLate(known readers) {
 
 // countDeletion returns the groups that are still unheard.
 func (w *Watcher) countDeletion(known readers, p *replica.Partition, d deletion) []groupSet {
-	skips := p.Log.Tier().Skips()
+	skips := p.Log.Skips()
 	// The log is gone, and a single offset is usually a transaction marker.
 	behind := slices.DeleteFunc(slices.Clone(known.byPartition[p]), func(r reader) bool {
 		return !slices.Contains(d.unheard, r.group.set) || skips.Count(r.Offset, d.below) <= 1

@@ -102,7 +102,7 @@ func (r readers) anyBelow(p *replica.Partition, offset int64) bool {
 // unread counts the offsets from first to below. It is not known where the finished offsets of a share group lie, so
 // for one this is an upper bound unless the whole backlog goes.
 func (r reader) unread(p *replica.Partition, first, below int64) int64 {
-	skips := p.Log.Tier().Skips()
+	skips := p.Log.Skips()
 	backlog := skips.Count(r.Offset, p.Log.HighWatermark()) - skips.Finished(r.Offset, r.Finished)
 	return min(skips.Count(first, below), backlog)
 }
@@ -240,5 +240,5 @@ func (r reader) passesSoon(p *replica.Partition, offset int64) bool {
 	if retention := p.Topic.Config().RetentionMs; retention >= 0 {
 		millis = min(millis, retention/20)
 	}
-	return float64(r.Rate)*float64(millis)/1000 >= float64(p.Log.Tier().Skips().Count(r.Offset, offset))
+	return float64(r.Rate)*float64(millis)/1000 >= float64(p.Log.Skips().Count(r.Offset, offset))
 }

@@ -4,7 +4,7 @@ import (
 	"fmt"
 
 	"gregor/internal/schema/schemaid"
-	"gregor/log/recordhook"
+	"gregor/log/batch"
 )
 
 // maxUnknown limits the ids of one batch about which the registry is asked.
@@ -15,7 +15,7 @@ type prefix [5]byte
 
 // check judges the records of one batch.
 type check struct {
-	inspector recordhook.Inspector
+	inspector batch.Inspector
 	parts     [2]part // the key and the value, in the order of the inspector's headers
 }
 

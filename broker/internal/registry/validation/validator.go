@@ -13,7 +13,7 @@ import (
 	"gregor/internal/config"
 	"gregor/internal/limits/lru"
 	"gregor/internal/schema/schemaid"
-	"gregor/log/recordhook"
+	"gregor/log/batch"
 )
 
 const (
@@ -72,7 +72,7 @@ func (v *Validator) Rejected() int64 { return v.rejected.Load() }
 // Validate has walk show the records of a batch to an inspector, once or twice, and returns its error. Whatever has to
 // wait for the registry is run through unlocked.
 func (v *Validator) Validate(
-	topic string, conf *config.Topic, unlocked func(func()), walk func(*recordhook.Inspector) error,
+	topic string, conf *config.Topic, unlocked func(func()), walk func(*batch.Inspector) error,
 ) error {
 	if v == nil {
 		return retriable(fmt.Errorf("the registry is off on this broker; set gregor.registry.listener, or switch "+

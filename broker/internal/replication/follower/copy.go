@@ -15,7 +15,6 @@ import (
 	"gregor/log"
 	"gregor/log/batch"
 	"gregor/log/diskroom"
-	"gregor/log/tierlog"
 )
 
 // A gap in the leader's offsets may have held a tombstone or a transaction marker for records that this replica has. So
@@ -37,7 +36,7 @@ type copier struct {
 
 	begun      bool
 	start, end int64            // of the leader's local log when the copy began
-	seed       *tierlog.Seed    // nil if the leader's whole log is local
+	seed       *log.Seed        // nil if the leader's whole log is local
 	epochs     []log.EpochStart // of the leader, those that are still ahead
 	since      int64            // the generation of purges that the records so far are consistent with
 	committed  int64            // no fetch offset below it gets the replica into the ISR
@@ -334,7 +333,7 @@ func (c *copier) open(start int64) (err error) {
 	c.replaced = c.p.Log.Size()
 	c.room = c.p.Log.Room().Open(use, c.replaced)
 	if c.seed != nil {
-		return c.rebuild.Log.Tier().Seed(*c.seed)
+		return c.rebuild.Log.Seed(*c.seed)
 	}
 	return nil
 }

@@ -11,7 +11,6 @@ import (
 	"gregor/broker/internal/replication/fetchclient"
 	"gregor/broker/internal/replication/replica"
 	"gregor/log"
-	"gregor/log/tierlog"
 )
 
 // connectionError is a failure of the connection, as opposed to an error code for the partition.
@@ -80,7 +79,7 @@ func (c *copier) askPurged(ctx context.Context, position, since int64) (_ replic
 }
 
 // askSeed asks what the leader's local segments build on. It returns nil if they are its whole log.
-func (c *copier) askSeed(ctx context.Context) (*tierlog.Seed, error) {
+func (c *copier) askSeed(ctx context.Context) (*log.Seed, error) {
 	var tags kmsg.Tags
 	replica.AskForSeed(&tags)
 	r, err := c.askEpoch(ctx, c.p.epoch, tags)

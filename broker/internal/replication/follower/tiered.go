@@ -17,7 +17,7 @@ var errLeaderCannotTier = errors.New("the topic is tiered, and its leader is an 
 // but errLeaderCannotTier is a connectionError.
 func (f *fetcher) checkLeaderStart(ctx context.Context, p *partition, start int64) error {
 	own := p.Log.StartOffset()
-	if start <= own || !p.Topic.Config().RemoteStorageEnable && p.Log.Tier().LocalStart() == own {
+	if start <= own || !p.Topic.Config().RemoteStorageEnable && p.Log.LocalStart() == own {
 		return nil
 	}
 	if f.leaderTiers == nil {

@@ -17,7 +17,6 @@ import (
 	"gregor/internal/testkit/waittest"
 	"gregor/log"
 	"gregor/log/batch"
-	"gregor/log/tierlog"
 )
 
 // tieredCluster has a tiered partition on the brokers 1 and 2, with two records in each segment.
@@ -47,7 +46,7 @@ func (c *tieredCluster) write(prefix string, n int) {
 
 func (c *tieredCluster) log(id int32) *log.Log { return c.Brokers[id].Partition(topic, 0).Log }
 
-func (c *tieredCluster) localStart(id int32) int64 { return c.log(id).Tier().LocalStart() }
+func (c *tieredCluster) localStart(id int32) int64 { return c.log(id).LocalStart() }
 
 // awaitOffloaded waits until local retention has nothing left to delete.
 func (c *tieredCluster) awaitOffloaded(ids ...int32) {
@@ -168,7 +167,7 @@ func TestEveryReplicaLosesItsMarkWhenTieringIsTurnedOff(t *testing.T) {
 			kafkatest.Set("remote.storage.enable", "false"), kafkatest.Set("remote.log.delete.on.disable", "true"))
 		for _, id := range []int32{1, 2} {
 			waittest.For(t, func() bool {
-				_, err := os.Stat(filepath.Join(c.dir(id), tierlog.MarkDir))
+				_, err := os.Stat(filepath.Join(c.dir(id), log.TierDir))
 				return os.IsNotExist(err)
 			})
 		}

@@ -15,7 +15,7 @@ import (
 	"gregor/broker/internal/testkit/kafkatest"
 	"gregor/internal/testkit/waittest"
 	"gregor/log/batch"
-	"gregor/log/tierlog"
+	"gregor/log/skipped"
 	"gregor/log/vfs"
 	"gregor/log/vfs/faultfs"
 )
@@ -68,7 +68,7 @@ func (m *machine) awaitNoDoubtsFile() {
 func wantGap(b *brokertest.Broker, gap bool) {
 	b.T.Helper()
 	switch next := writeEvent(b, "new"); {
-	case gap && next < tierlog.MinSkipped:
+	case gap && next < skipped.MinOffsets:
 		b.T.Errorf("the log continues at offset %d, without a gap", next)
 	case !gap && next != 1:
 		b.T.Errorf("the log continues at offset %d, want 1", next)
@@ -224,7 +224,7 @@ func TestGapOfAnUncleanElectionIsSynced(t *testing.T) {
 		c.Brokers[1].Stop()
 		c.startOnBoot(2, "first")
 		next := c.write("new")
-		if synced := c.Brokers[2].Partition(events, 0).Log.RecoveryPoint(); next < tierlog.MinSkipped || synced < next {
+		if synced := c.Brokers[2].Partition(events, 0).Log.RecoveryPoint(); next < skipped.MinOffsets || synced < next {
 			t.Errorf("the log continues at offset %d, and is synced below %d", next, synced)
 		}
 	})
@@ -255,7 +255,7 @@ func TestReplicasLeadAfterAPowerCutAlthoughTheTopicSyncsNow(t *testing.T) {
 		c.startOnBoot(1, "second")
 		c.startOnBoot(2, "second")
 		c.WaitForISR(events, 0, 1, 2)
-		if next := c.write("new"); next < tierlog.MinSkipped {
+		if next := c.write("new"); next < skipped.MinOffsets {
 			t.Errorf("the log continues at offset %d", next)
 		}
 	})

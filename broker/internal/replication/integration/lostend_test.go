@@ -26,7 +26,7 @@ import (
 	"gregor/internal/protocol"
 	"gregor/internal/testkit/waittest"
 	"gregor/log/batch"
-	"gregor/log/tierlog"
+	"gregor/log/skipped"
 )
 
 const (
@@ -189,7 +189,7 @@ func TestReplicaThatIsFarBehindPassesAllOffsets(t *testing.T) {
 		c.Brokers[2].Stop()
 		leader := c.WaitForISR(events, 0, 1)
 		many := kafkatest.Batch(t, batch.None, slices.Repeat([]kafkatest.Record{{Timestamp: kafkatest.NowMillis()}}, 1<<16)...)
-		for client := leader.Dial(); leader.Partition(events, 0).Log.EndOffset() <= tierlog.MinSkipped; {
+		for client := leader.Dial(); leader.Partition(events, 0).Log.EndOffset() <= skipped.MinOffsets; {
 			kafkatest.WantCode(t, "producing", client.Produce(events, 0, many).ErrorCode, nil)
 		}
 		last := c.write("last")
@@ -341,7 +341,7 @@ func TestPowerCutSkipsOffsetsOnlyIfNoReplicaKeptRunning(t *testing.T) {
 		paused.Stop()
 		c.startOnBoot(1, "third")
 		c.WaitForISR(events, 0, 1)
-		if next := c.write("c"); next < tierlog.MinSkipped {
+		if next := c.write("c"); next < skipped.MinOffsets {
 			t.Errorf("the log continues at offset %d", next)
 		}
 		wantLossReport(c.Controller(), "from offset 2 on in a power cut")

@@ -333,7 +333,7 @@ func (k *Keeper) repeatTrim(w *waiter, start int64) error {
 			return err
 		}
 	}
-	if _, err := w.Follower.MoveStart(w.Log.Tier().StartFor(start)); err != nil {
+	if _, err := w.Follower.MoveStart(w.Log.StartFor(start)); err != nil {
 		return err
 	}
 	if err := k.config.Dirs.CheckpointStartsOf(w.ID()); err != nil {

@@ -5,11 +5,11 @@ import (
 
 	"gregor/internal/problem/advice"
 	"gregor/log"
-	"gregor/log/tierlog"
+	"gregor/log/skipped"
 )
 
 // The bounds of the number of offsets that are left out after a loss.
-const minReserve, maxReserve = tierlog.MinSkipped, 1 << 29
+const minReserve, maxReserve = skipped.MinOffsets, 1 << 29
 
 // Beyond returns where a log continues if it is known to have reached end, and may have had more records. A reader that
 // has seen those would skip new ones at the same offsets.
@@ -36,12 +36,12 @@ func Skip(l *log.Log, f *log.Follower, next int64) error {
 	return span(l, f, epoch, next)
 }
 
-// span begins at the log end, so that this position stays valid; see tierlog.Skips.StartFor.
+// span begins at the log end, so that this position stays valid; see skipped.Ranges.StartFor.
 func span(l *log.Log, f *log.Follower, epoch int32, next int64) error {
 	end := l.EndOffset()
-	_, err := f.Append(tierlog.Filler(end, min(next, end+maxReserve)-1, epoch))
+	_, err := f.Append(skipped.Filler(end, min(next, end+maxReserve)-1, epoch))
 	if err == nil && l.EndOffset() < next { // one batch cannot span that many
-		_, err = f.Append(tierlog.Filler(next-1, next-1, epoch))
+		_, err = f.Append(skipped.Filler(next-1, next-1, epoch))
 	}
 	return err
 }

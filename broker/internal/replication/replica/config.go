@@ -8,7 +8,6 @@ import (
 	"gregor/internal/config"
 	"gregor/internal/protocol/topickey"
 	"gregor/log"
-	"gregor/log/mirrorlog"
 )
 
 // Configure replaces the overrides of a topic. If they are invalid, nothing changes.
@@ -93,23 +92,22 @@ func (t *Topic) ConfigAndOverrides() (*config.Topic, map[string]string) {
 
 func (m *Manager) configureLogs(partitions []*Partition) {
 	var conf *config.Topic
-	var forks mirrorlog.Forks
+	var forks log.Forks
 	for _, p := range partitions {
 		if p.Log == nil {
 			continue
 		}
 		if next := p.Topic.Config(); next != conf {
 			conf = next
-			forks = mirrorlog.ParseForks(conf.MirrorForks)
+			forks = log.ParseForks(conf.MirrorForks)
 		}
 		c := LogConfig(*conf, m.producerExpiryMs())
 		if m.maySkipSyncs != nil && !m.maySkipSyncs(p.Topic.Name) {
 			c.FlushMessages = 1
 		}
 		p.Log.SetConfig(c)
-		role := p.Log.Mirror()
-		role.SetFork(forks.Of(p.Index)) // before clients can append
-		role.Set(conf.Mirror != "")
+		p.Log.SetFork(forks.Of(p.Index)) // before clients can append
+		p.Log.SetMirror(conf.Mirror != "")
 	}
 }
 

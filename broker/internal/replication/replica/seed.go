@@ -9,7 +9,6 @@ import (
 
 	"gregor/internal/protocol"
 	"gregor/log"
-	"gregor/log/tierlog"
 )
 
 // AskForSeed adds the query to the tagged fields of a request's partition. In those of the request itself, it only
@@ -35,7 +34,7 @@ func (p *Partition) ServeSeed(follower, epoch int32, request, response *kmsg.Tag
 	if _, asked := findSeedTag(request); !asked || !slices.Contains(p.Leadership().Replicas, follower) {
 		return nil
 	}
-	seed, err := p.Log.Tier().LocalSeed()
+	seed, err := p.Log.LocalSeed()
 	if errors.Is(err, log.ErrOffsetOutOfRange) {
 		return nil
 	}
@@ -51,13 +50,13 @@ func (p *Partition) ServeSeed(follower, epoch int32, request, response *kmsg.Tag
 }
 
 // ReadSeed reads the tagged fields of a response's partition. It returns nil if the leader's whole log is local.
-func ReadSeed(tags *kmsg.Tags) (*tierlog.Seed, error) {
+func ReadSeed(tags *kmsg.Tags) (*log.Seed, error) {
 	b, found := findSeedTag(tags)
 	if !found {
 		return nil, nil
 	}
 	r := kbin.Reader{Src: slices.Clone(b)}
-	seed := &tierlog.Seed{Start: r.Int64(), Next: r.Int64(), Snapshot: r.Bytes(), Epochs: r.Bytes()}
+	seed := &log.Seed{Start: r.Int64(), Next: r.Int64(), Snapshot: r.Bytes(), Epochs: r.Bytes()}
 	return seed, r.Complete()
 }
 

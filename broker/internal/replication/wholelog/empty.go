@@ -7,7 +7,7 @@ import (
 	"gregor/broker/internal/replication/replica"
 	"gregor/log"
 	"gregor/log/batch"
-	"gregor/log/tierlog"
+	"gregor/log/skipped"
 )
 
 // IsEmpty reports whether an entry is a batch without records. Compaction leaves such batches, and they stand for the
@@ -37,13 +37,13 @@ func (l Log) Headers(offset int64, limit log.ReadLimit) iter.Seq2[log.EntryHeade
 	}
 }
 
-// StartFor is tierlog.Skips.StartFor for both tiers. A range that the store cannot show counts as records, so that a
+// StartFor is skipped.Ranges.StartFor for both tiers. A range that the store cannot show counts as records, so that a
 // trim does not depend on the store.
 func (l Log) StartFor(offset int64) int64 {
-	offset = l.Tier().StartFor(offset)
+	offset = l.Log.StartFor(offset)
 	for l.IsRemote(offset - 1) {
 		skip, found := l.remoteSkip(offset - 1)
-		start := tierlog.Skips{skip}.StartFor(offset)
+		start := skipped.Ranges{skip}.StartFor(offset)
 		if !found || start == offset {
 			break
 		}
@@ -53,16 +53,16 @@ func (l Log) StartFor(offset int64) int64 {
 }
 
 // remoteSkip returns the skipped range with which the remote segment that holds an offset begins.
-func (l Log) remoteSkip(offset int64) (skip tierlog.Skip, found bool) {
+func (l Log) remoteSkip(offset int64) (skip skipped.Range, found bool) {
 	var s replica.RemoteSegment
 	err := l.askRemote(func(r replica.RemoteReader) (err error) {
 		s, err = r.Segment(l.partition, offset)
 		return err
 	})
-	if err != nil || s.End-s.Start < tierlog.MinSkipped {
-		return tierlog.Skip{}, false
+	if err != nil || s.End-s.Start < skipped.MinOffsets {
+		return skipped.Range{}, false
 	}
-	skip = tierlog.Skip{From: s.Start, To: max(s.Start, l.StartOffset())}
+	skip = skipped.Range{From: s.Start, To: max(s.Start, l.StartOffset())}
 	for h, err := range l.Headers(skip.To, log.ToHighWatermark) {
 		if err != nil || !IsEmpty(h.Entry) {
 			break
@@ -70,5 +70,5 @@ func (l Log) remoteSkip(offset int64) (skip tierlog.Skip, found bool) {
 		skip.To = h.LastOffset + 1
 		found = true
 	}
-	return skip, found && skip.To-skip.From >= tierlog.MinSkipped
+	return skip, found && skip.To-skip.From >= skipped.MinOffsets
 }

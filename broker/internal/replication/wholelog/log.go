@@ -43,9 +43,6 @@ func Searching(ctx context.Context, p *replica.Partition) Log {
 	return Waiting(ctx, p).InTurn(diskturn.Reader{Work: diskturn.Search})
 }
 
-// LocalStart returns the first offset that is read from the local log.
-func (l Log) LocalStart() int64 { return l.Log.Tier().LocalStart() }
-
 // IsRemote reports whether an offset is only in tiered storage.
 func (l Log) IsRemote(offset int64) bool { return offset < l.LocalStart() && offset >= l.StartOffset() }
 

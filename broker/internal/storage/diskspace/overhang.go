@@ -112,7 +112,7 @@ func (d *disk) shrinkSegments() {
 	}
 	for _, p := range d.overhanging() {
 		for base := range overhangs(p.Log) {
-			_ = p.Log.Eraser().Shrink(base) // XFS takes the space back by itself, only later
+			_ = p.Log.Shrink(base) // XFS takes the space back by itself, only later
 		}
 	}
 }

@@ -23,7 +23,7 @@ func startTiered(t *testing.T, settings ...string) *fixture {
 }
 
 func (f *fixture) localStart(topic string) int64 {
-	return f.Partition(topic, 0).Log.Tier().LocalStart()
+	return f.Partition(topic, 0).Log.LocalStart()
 }
 
 func TestCopiedSegmentsGoBeforeAnyRecordIsDeleted(t *testing.T) {

@@ -87,8 +87,8 @@ func TestOutageCostsOnlyDiskSpace(t *testing.T) {
 		return s.Err != nil && s.PendingSegments == 3 && !s.PendingSince.IsZero() && p.Log.StartOffset() == 10 &&
 			tieredtest.Service(b).Totals().DeleteFailures > 10
 	})
-	if v, _ := tieredtest.Service(b).View(p); p.Log.Tier().LocalStart() > 40 || len(v.Unfinished) > 5 {
-		t.Errorf("the local log starts at %d, and %d segments are unfinished", p.Log.Tier().LocalStart(), len(v.Unfinished))
+	if v, _ := tieredtest.Service(b).View(p); p.Log.LocalStart() > 40 || len(v.Unfinished) > 5 {
+		t.Errorf("the local log starts at %d, and %d segments are unfinished", p.Log.LocalStart(), len(v.Unfinished))
 	}
 	store.SetFaults(nil)
 	waittest.For(t, func() bool { s := status(b); return s.Err == nil && s.PendingBytes == 0 && s.PendingSince.IsZero() })

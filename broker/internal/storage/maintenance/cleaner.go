@@ -173,7 +173,7 @@ func (c *cleaner) claimDirtiest(ctx context.Context) (claimed []*replica.Partiti
 			return
 		}
 		if conf.MaxCompactionLagMs < math.MaxInt64 {
-			if err := p.Log.Eraser().PrepareCompaction(ctx, conf.MaxCompactionLagMs); err != nil {
+			if err := p.Log.PrepareCompaction(ctx, conf.MaxCompactionLagMs); err != nil {
 				c.failed(p, err)
 				return
 			}

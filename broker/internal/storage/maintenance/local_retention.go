@@ -34,7 +34,7 @@ func (m *Manager) Confirming(p *replica.Partition) bool {
 func (m *Manager) CheckLocalRetention() { m.localDue.notify() }
 
 func hasRemoteOnly(p *replica.Partition) bool {
-	return p.Log.Tier().LocalStart() > p.Log.StartOffset()
+	return p.Log.LocalStart() > p.Log.StartOffset()
 }
 
 // offloads reports whether copied segments of a topic may leave the disk.
@@ -56,9 +56,9 @@ func (m *Manager) retainLocal(ctx context.Context, roll bool, failures map[*repl
 		case hasRemoteOnly(p) && p.Leadership().IsLeader && !m.expiresRemote(conf):
 			m.retentionFailed(failures, p, fmt.Errorf("offsets %d to %d are only in a remote store and cannot expire; "+
 				"set gregor.remote.url and the topic's remote.storage.enable, or give them up with gregor topic trim",
-				p.Log.StartOffset(), p.Log.Tier().LocalStart()-1))
+				p.Log.StartOffset(), p.Log.LocalStart()-1))
 		case !conf.RemoteStorageEnable:
-			m.retentionFailed(failures, p, p.Log.Tier().Unmark())
+			m.retentionFailed(failures, p, p.Log.UnmarkTiered())
 		case m.offloads(conf):
 			m.retentionFailed(failures, p, m.expireLocal(ctx, p, conf, roll && !conf.RemoteCopyDisable))
 		}
@@ -66,9 +66,9 @@ func (m *Manager) retainLocal(ctx context.Context, roll bool, failures map[*repl
 }
 
 func (m *Manager) expireLocal(ctx context.Context, p *replica.Partition, conf *config.Topic, roll bool) error {
-	began, tier := time.Now(), p.Log.Tier()
-	markErr := tier.Mark()
-	below, expiryErr := tier.Expired(ctx, conf.LocalRetentionMs, conf.LocalRetentionBytes, roll)
+	began := time.Now()
+	markErr := p.Log.MarkTiered()
+	below, expiryErr := p.Log.ExpiredLocally(ctx, conf.LocalRetentionMs, conf.LocalRetentionBytes, roll)
 	deleted, err := m.deleteCopied(p, below, "local.retention")
 	if deleted.Segments > 0 {
 		pause(ctx, time.Since(began))
@@ -77,15 +77,14 @@ func (m *Manager) expireLocal(ctx context.Context, p *replica.Partition, conf *c
 }
 
 func (m *Manager) deleteCopied(p *replica.Partition, below int64, reason string) (d Deletion, err error) {
-	tier := p.Log.Tier()
-	if below <= tier.LocalStart() {
+	if below <= p.Log.LocalStart() {
 		return d, nil
 	}
-	d.Segments, d.Bytes, err = tier.DeleteCopied(func() int64 { return min(below, m.offloadable(p)) })
+	d.Segments, d.Bytes, err = p.Log.DeleteCopied(func() int64 { return min(below, m.offloadable(p)) })
 	if d.Segments > 0 {
 		m.logger.Info("local segments deleted, their records are in the remote store", "topic", p.Topic.Name,
 			"partition", p.Index, "reason", reason, "segments", d.Segments, "bytes", d.Bytes,
-			"local_log_start_offset", tier.LocalStart())
+			"local_log_start_offset", p.Log.LocalStart())
 	}
 	return d, err
 }
@@ -128,7 +127,7 @@ const minEarlyRoll = 256 << 10
 func (m *Manager) RollForCopy(ctx context.Context, p *replica.Partition) {
 	conf := m.policies.of(p.Topic)
 	if m.offloads(conf) && !conf.RemoteCopyDisable && p.Log.SegmentAt(p.Log.EndOffset()).Size() >= minEarlyRoll {
-		_, err := p.Log.Tier().Expired(ctx, -1, 0, true)
+		_, err := p.Log.ExpiredLocally(ctx, -1, 0, true)
 		m.reportFailure(p, err)
 	}
 }

@@ -14,8 +14,8 @@ import (
 	"gregor/internal/config/systemtopic"
 	"gregor/internal/files/spare"
 	"gregor/internal/invariants"
+	"gregor/log"
 	"gregor/log/diskroom"
-	"gregor/log/erasure"
 )
 
 // Retention deletes whole segments, so a trim that ends inside one leaves records there. If that is the active segment,
@@ -107,7 +107,7 @@ func (m *Manager) noticeTrim(p *replica.Partition) {
 func (m *Manager) hurryTrims(partitions []*replica.Partition, needed int64) (found bool) {
 	frees := map[*replica.Partition]int64{}
 	for _, p := range partitions {
-		s, trimmed, _ := p.Log.Eraser().Trimmed() // a visit reports a log that cannot be read
+		s, trimmed, _ := p.Log.Trimmed() // a visit reports a log that cannot be read
 		if trimmed && pays(s) && s.TrimmedBytes >= needed/maxHurried {
 			frees[p] = s.TrimmedBytes
 		}
@@ -265,7 +265,7 @@ func (v *visit) examine() (needsCopy bool, err error) {
 	if err := p.Log.Err(); err != nil || systemtopic.Named(p.Topic.Name) != nil {
 		return false, err
 	}
-	s, found, err := p.Log.Eraser().Trimmed()
+	s, found, err := p.Log.Trimmed()
 	if !found {
 		return false, err
 	}
@@ -274,7 +274,7 @@ func (v *visit) examine() (needsCopy bool, err error) {
 	urgent := pays(s) && s.KeptBytes > 0 && (v.before.hurried || isShort)
 	if s.Active {
 		v.again = true
-		err := spare.Use(logDirOf(p), func() error { return p.Log.Eraser().Roll(s.Base) })
+		err := spare.Use(logDirOf(p), func() error { return p.Log.Roll(s.Base) })
 		return urgent && err == nil, err
 	}
 	mayRepeat := !s.Rewritten || pays(s) || s.KeptBytes <= invariants.Threshold[int64]("trim-remainder", smallRemainder, 256)
@@ -284,10 +284,10 @@ func (v *visit) examine() (needsCopy bool, err error) {
 }
 
 // pays reports whether removing the trimmed records of s frees at least as much as it writes.
-func pays(s erasure.Segment) bool { return s.TrimmedBytes >= s.KeptBytes }
+func pays(s log.TrimmedSegment) bool { return s.TrimmedBytes >= s.KeptBytes }
 
 // worthCopying leaves a segment alone that the next trims may pass anyway.
-func (v *visit) worthCopying(s erasure.Segment) bool {
+func (v *visit) worthCopying(s log.TrimmedSegment) bool {
 	visitedBefore := v.before.start >= 0
 	return visitedBefore && (s.Base == v.before.wasActive || v.start == v.before.start)
 }
@@ -308,7 +308,7 @@ func (m *Manager) dropTrimmed(ctx context.Context, visits []*visit, failures map
 		done, err := false, unstored
 		if err == nil {
 			bound := min(p.Log.RecoveryPoint(), m.dirs.CheckpointedRecoveryPoint(p.ID()))
-			done, err = p.Log.Eraser().DropTrimmed(ctx, v.start, bound)
+			done, err = p.Log.DropTrimmed(ctx, v.start, bound)
 		}
 		if err != nil {
 			err = fmt.Errorf("removing the records below offset %d: %w", v.start, err)

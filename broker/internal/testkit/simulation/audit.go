@@ -11,7 +11,7 @@ import (
 
 	"gregor/broker/internal/testkit/kafkatest"
 	"gregor/log/batch"
-	"gregor/log/tierlog"
+	"gregor/log/skipped"
 )
 
 const (
@@ -123,14 +123,14 @@ func (h *history) compare(r reading, seen map[*entry][]sighting) (gone, lost []*
 // first log, and loses the retry.
 func (r reading) mayHaveEarlierAttempt(e *entry, seen map[*entry][]sighting) bool {
 	isAtRisk := r.risks&ofUncleanElection != 0 && e.sent.Before(r.risksEnd)
-	isBeforeGap := seen[e][0].offset < e.offset-tierlog.MinSkipped/2
+	isBeforeGap := seen[e][0].offset < e.offset-skipped.MinOffsets/2
 	return isAtRisk && isBeforeGap && !e.trimmed && isInLostTail(e, seen)
 }
 
 // isInLostTail reports whether all that followed a missing record is missing too. A log skips offsets after a loss, so
 // that is so if no record lies closely behind it.
 func isInLostTail(missing *entry, seen map[*entry][]sighting) bool {
-	const closely = tierlog.MinSkipped / 2
+	const closely = skipped.MinOffsets / 2
 	for _, places := range seen {
 		for _, s := range places {
 			if s.offset > missing.offset && s.offset < missing.offset+closely {

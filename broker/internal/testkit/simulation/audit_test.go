@@ -7,11 +7,11 @@ import (
 	"testing"
 	"time"
 
-	"gregor/log/tierlog"
+	"gregor/log/skipped"
 )
 
 func TestALossExcusesOnlyAnEarlierTail(t *testing.T) {
-	const skipped = tierlog.MinSkipped
+	const skipped = skipped.MinOffsets
 	repaired := time.Now().Add(-time.Minute)
 	for _, test := range []struct {
 		name    string
@@ -44,7 +44,7 @@ func TestALossExcusesOnlyAnEarlierTail(t *testing.T) {
 }
 
 func TestOnlyAnUncleanElectionBringsBackAnEarlierAttempt(t *testing.T) {
-	const acknowledged = tierlog.MinSkipped + 5
+	const acknowledged = skipped.MinOffsets + 5
 	for _, test := range []struct {
 		name   string
 		risks  risk

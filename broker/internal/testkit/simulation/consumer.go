@@ -11,7 +11,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kgo"
 
-	"gregor/log/tierlog"
+	"gregor/log/skipped"
 )
 
 const (
@@ -260,7 +260,7 @@ func (c *consumer) mayHavePassedInGap(h *history, missing *entry) bool {
 		if !c.received[e] || e.offset < 0 {
 			continue
 		}
-		if e.offset < missing.offset+tierlog.MinSkipped/2 {
+		if e.offset < missing.offset+skipped.MinOffsets/2 {
 			return false // it has left out a record in the middle
 		}
 		isBeyondGap = true

@@ -74,7 +74,7 @@ func Roll(b *brokertest.Broker, topic string) {
 	b.T.Helper()
 	l := b.Partition(topic, 0).Log
 	waittest.For(b.T, func() bool {
-		_, err := l.Tier().Expired(b.T.Context(), -1, 0, true)
+		_, err := l.ExpiredLocally(b.T.Context(), -1, 0, true)
 		return err == nil && l.SegmentAt(math.MaxInt64).Size() == 0
 	})
 }
@@ -99,6 +99,6 @@ func AwaitLocalStart(b *brokertest.Broker, topic string, offset int64) {
 	b.T.Helper()
 	waittest.For(b.T, func() bool {
 		brokertest.Part[remotelog.Config](b).Maintenance.CheckLocalRetention()
-		return b.Partition(topic, 0).Log.Tier().LocalStart() >= offset
+		return b.Partition(topic, 0).Log.LocalStart() >= offset
 	})
 }

@@ -13,7 +13,6 @@ import (
 	"gregor/broker/internal/tiered/plan"
 	"gregor/broker/internal/tiered/segments"
 	"gregor/internal/limits/backoff"
-	"gregor/log/tierlog"
 )
 
 const (
@@ -82,7 +81,7 @@ type attempt struct {
 	ctx       context.Context
 	partition segments.Partition
 	segment   segments.Segment
-	source    tierlog.Export
+	source    Export
 	resumes   bool  // the segment is that of an earlier attempt
 	readErr   error // a store may not wrap it
 }

@@ -15,7 +15,6 @@ import (
 	"gregor/broker/internal/tiered/plan"
 	"gregor/broker/internal/tiered/segments"
 	"gregor/log"
-	"gregor/log/tierlog"
 )
 
 // record is stored as its time, which is unique.
@@ -175,22 +174,22 @@ func (p *process) BatchCRC(offset int64) (uint32, error) {
 	return uint32(p.records[offset].time), nil
 }
 
-func (p *process) Export(from int64) (tierlog.Export, error) {
+func (p *process) Export(from int64) (leader.Export, error) {
 	defer p.world.lock()()
 	i, _ := slices.BinarySearch(p.bases, from+1)
 	data := encode(p.records[from:p.bases[i]])
-	extent := tierlog.Extent{Start: from, Next: p.bases[i], Bytes: int64(len(data))}
+	extent := log.Extent{Start: from, Next: p.bases[i], Bytes: int64(len(data))}
 	return export{io.NopCloser(bytes.NewReader(data)), extent, p.records[extent.Next-1]}, nil
 }
 
 type export struct {
 	io.ReadCloser
-	extent tierlog.Extent
+	extent log.Extent
 	last   record
 }
 
-func (e export) Extent() tierlog.Extent { return e.extent }
+func (e export) Extent() log.Extent { return e.extent }
 
-func (e export) Finish() (tierlog.Exported, error) {
-	return tierlog.Exported{MaxTimestamp: e.last.time, LastBatchCRC: uint32(e.last.time)}, nil
+func (e export) Finish() (log.Exported, error) {
+	return log.Exported{MaxTimestamp: e.last.time, LastBatchCRC: uint32(e.last.time)}, nil
 }

@@ -3,6 +3,7 @@ package leader
 import (
 	"context"
 	"errors"
+	"io"
 	"log/slog"
 	"sync"
 	"sync/atomic"
@@ -11,7 +12,7 @@ import (
 	"gregor/broker/internal/tiered/objectstore"
 	"gregor/broker/internal/tiered/plan"
 	"gregor/broker/internal/tiered/segments"
-	"gregor/log/tierlog"
+	"gregor/log"
 )
 
 // ErrEnded means that the leadership of a Session has ended, or that tiered storage was turned on or off.
@@ -24,9 +25,16 @@ type Log interface {
 	Local(context.Context) (plan.Local, error)
 	// MoveStart raises the log start offset.
 	MoveStart(offset int64) error
-	// Export and BatchCRC are those of tierlog.Tier.
-	Export(from int64) (tierlog.Export, error)
+	// Export and BatchCRC are those of log.Log.
+	Export(from int64) (Export, error)
 	BatchCRC(offset int64) (uint32, error)
+}
+
+// Export is a *log.Export.
+type Export interface {
+	io.ReadCloser
+	Extent() log.Extent
+	Finish() (log.Exported, error)
 }
 
 // Journal is the partition's metadata; see metastore.Journal.

@@ -6,7 +6,7 @@ import (
 
 	"gregor/broker/internal/tiered/segments"
 	"gregor/log"
-	"gregor/log/tierlog"
+	"gregor/log/skipped"
 )
 
 // Local is the leader's log and its topic's settings at one moment. Times are in Unix milliseconds.
@@ -103,7 +103,7 @@ func (s State) RetainedStart() int64 {
 	if r.Bytes >= 0 {
 		total = s.bytes()
 	}
-	var skipped tierlog.Skips
+	var ranges skipped.Ranges
 	for remote := range s.view().From(start) {
 		total -= s.counted(remote)
 		over := r.Bytes >= 0 && total >= r.Bytes && !s.afterRun(remote.MaxTimestamp)
@@ -111,15 +111,15 @@ func (s State) RetainedStart() int64 {
 		if !r.expired(remote) && !over || r.keeps(remote) || skips || remote.End >= s.Stable {
 			break
 		}
-		continues := skipped.StartFor(start) < start
+		continues := ranges.StartFor(start) < start
 		// Without copying, no later segment would come to release one that is only in the store.
 		releasable := s.Copy || start >= s.LocalStart
-		if releasable && tierlog.OnlySkips(int64(remote.Size), remote.End+1-remote.Start, continues) {
-			skipped = append(skipped, tierlog.Skip{From: start, To: remote.End + 1})
+		if releasable && skipped.FillsSegment(int64(remote.Size), remote.End+1-remote.Start, continues) {
+			ranges = append(ranges, skipped.Range{From: start, To: remote.End + 1})
 		}
 		start = remote.End + 1
 	}
-	return skipped.StartFor(start)
+	return ranges.StartFor(start)
 }
 
 // bytes returns the size of both tiers. A local segment that is partly copied counts only with that part.

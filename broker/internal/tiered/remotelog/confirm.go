@@ -57,12 +57,12 @@ func (s *Service) Confirming(r *replica.Partition) bool {
 
 // freesSegment reports whether a whole local segment lies below an offset.
 func (p *partition) freesSegment(below int64) bool {
-	return p.replica.Log.SegmentAt(below).Base() > p.LocalStart()
+	return p.replica.Log.SegmentAt(below).Base() > p.replica.Log.LocalStart()
 }
 
 // confirmation returns the one that counts, which may be empty.
 func (p *partition) confirmation() confirmation {
-	start, c := p.LocalStart(), p.confirmed.Load()
+	start, c := p.replica.Log.LocalStart(), p.confirmed.Load()
 	if c == nil || start < c.from || start >= c.below || time.Since(c.at) > confirmedFor {
 		return confirmation{start, start, time.Now()}
 	}
@@ -102,7 +102,7 @@ func (p *partition) confirmNext(ctx context.Context) (advanced bool, err error) 
 		return false, err
 	}
 	c, count, bytes := p.confirmation(), 0, int64(0)
-	for segment := range v.From(p.LocalStart()) {
+	for segment := range v.From(p.replica.Log.LocalStart()) {
 		enough := (count >= confirmSegments || bytes >= confirmBytes) && p.freesSegment(c.below)
 		if segment.Start > c.below || segment.Clipped || enough {
 			break

@@ -17,12 +17,10 @@ import (
 	"gregor/broker/internal/tiered/segments"
 	"gregor/internal/config"
 	"gregor/log"
-	"gregor/log/tierlog"
 )
 
 // partition is a tiered replica for as long as its role stays the same. It implements leader.Log.
 type partition struct {
-	tierlog.Tier
 	service *Service
 	id      segments.Partition
 	replica *replica.Partition // nil for a deleted topic
@@ -101,12 +99,12 @@ func (s *Service) track() {
 }
 
 func hasRemoteOnly(r *replica.Partition) bool {
-	return r.Log.Tier().LocalStart() > r.Log.StartOffset()
+	return r.Log.LocalStart() > r.Log.StartOffset()
 }
 
 // newPartition keeps the journal of the replica's previous role, if any, so that reads go on through an election.
 func (s *Service) newPartition(r *replica.Partition, previous *partition) *partition {
-	p := &partition{Tier: r.Log.Tier(), service: s, replica: r, role: roleOf(r), since: time.Now()}
+	p := &partition{service: s, replica: r, role: roleOf(r), since: time.Now()}
 	p.id = segments.Partition{Topic: r.Topic.Name, TopicID: r.Topic.ID, Index: r.Index}
 	if p.journal = s.metadata.Open(p.id); previous != nil {
 		p.journal, p.afterPurge = previous.journal, previous.role.purges || previous.afterPurge
@@ -129,14 +127,20 @@ func (p *partition) Err() error {
 }
 
 func (p *partition) lineage() segments.Lineage {
-	l := segments.Lineage{End: p.replica.Log.EndOffset()}
-	epochs := p.Epochs()
-	l.Epochs = make([]log.EpochStart, len(epochs))
-	for i, e := range epochs {
-		l.Epochs[i] = log.EpochStart(e)
-	}
-	return l
+	return segments.Lineage{End: p.replica.Log.EndOffset(), Epochs: p.replica.Log.Epochs()}
 }
+
+// Export implements leader.Log.
+func (p *partition) Export(from int64) (leader.Export, error) {
+	x, err := p.replica.Log.Export(from)
+	if err != nil {
+		return nil, err
+	}
+	return x, nil
+}
+
+// BatchCRC implements leader.Log.
+func (p *partition) BatchCRC(offset int64) (uint32, error) { return p.replica.Log.BatchCRC(offset) }
 
 // Local implements leader.Log.
 func (p *partition) Local(ctx context.Context) (plan.Local, error) {
@@ -148,7 +152,7 @@ func (p *partition) Local(ctx context.Context) (plan.Local, error) {
 	conf := p.replica.Topic.Config()
 	l := plan.Local{
 		Segments: forecast.Segments, Stable: stored.LastStable(), Lineage: p.lineage(), Losses: stored.Losses(),
-		Start: stored.StartOffset(), LocalStart: p.LocalStart(), Now: c.Now().UnixMilli(),
+		Start: stored.StartOffset(), LocalStart: stored.LocalStart(), Now: c.Now().UnixMilli(),
 		Copy:  p.role.enabled && !c.ReadOnly && !conf.RemoteCopyDisable,
 		LagMs: conf.RemoteCopyLagMs, LagBytes: conf.RemoteCopyLagBytes,
 		Purge: p.role.purges, Retention: plan.Forever(),
@@ -183,7 +187,7 @@ func (p *partition) MoveStart(offset int64) error {
 // finishPurge moves the log start past records that an earlier leader has purged. That leader may have had them locally.
 func (p *partition) finishPurge() {
 	if purged(p.journal.Known().Set) && p.role.leads && !p.role.enabled && p.Err() == nil && hasRemoteOnly(p.replica) {
-		_ = p.MoveStart(p.LocalStart()) // the next poll tries again
+		_ = p.MoveStart(p.replica.Log.LocalStart()) // the next poll tries again
 	}
 }
 
@@ -198,7 +202,7 @@ func (p *partition) missingWhileOff(known segments.Known) error {
 	if !p.role.leads || p.session != nil || known.Set == nil || known.At.Before(p.since) || purged(known.Set) {
 		return nil
 	}
-	local := plan.Local{LocalStart: p.LocalStart(), Start: p.replica.Log.StartOffset(), Lineage: p.lineage()}
+	local := plan.Local{LocalStart: p.replica.Log.LocalStart(), Start: p.replica.Log.StartOffset(), Lineage: p.lineage()}
 	gaps := plan.State{Local: local, Remote: known.Set}.Gaps()
 	return leader.GapError(gaps, "to have the store searched for them, set remote.storage.enable=true")
 }

@@ -51,7 +51,7 @@ func (p *partition) recordedBelow() int64 {
 	if !current || err != nil || v.Deleted || !p.role.enabled || p.Err() != nil {
 		return 0
 	}
-	return v.FirstMissing(p.LocalStart())
+	return v.FirstMissing(p.replica.Log.LocalStart())
 }
 
 // Status is the state of a tiered partition. Only the leader knows what is pending.

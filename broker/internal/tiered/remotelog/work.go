@@ -13,7 +13,6 @@ import (
 	"gregor/broker/internal/tiered/segments"
 	"gregor/internal/config"
 	"gregor/log"
-	"gregor/log/tierlog"
 )
 
 // The kinds of step.
@@ -157,7 +156,7 @@ func (s *Service) outcome(
 // overtaken reports whether a step has failed only because the log has moved on.
 func overtaken(err error) bool {
 	return errors.Is(err, leader.ErrEnded) || errors.Is(err, log.ErrClosed) || errors.Is(err, log.ErrSegmentChanged) ||
-		errors.Is(err, log.ErrOffsetOutOfRange) || errors.Is(err, tierlog.ErrNotClosed)
+		errors.Is(err, log.ErrOffsetOutOfRange) || errors.Is(err, log.ErrNotClosed)
 }
 
 // poll refreshes the views: at once those that wait for a copy, and the others once in a task interval.

@@ -23,7 +23,7 @@ import (
 	"gregor/cmd/gregor/internal/command/queue"
 	"gregor/cmd/gregor/internal/command/topic"
 	"gregor/cmd/gregor/internal/term/terminal"
-	"gregor/log/tierlog"
+	"gregor/log/skipped"
 )
 
 // skipOffsets makes partition 0 of a topic skip 500,000,000 offsets, in the way that backup restore --topic does.
@@ -43,7 +43,7 @@ func skipOffsets(t *testing.T, b *embedtest.Broker, name string) {
 	req := kmsg.NewPtrProduceRequest()
 	req.Acks, req.Topics = -1, []kmsg.ProduceRequestTopic{{
 		Topic: name, TopicID: topics[name].ID,
-		Partitions: []kmsg.ProduceRequestTopicPartition{{Records: tierlog.Filler(end, end+500_000_000-1, 0)}},
+		Partitions: []kmsg.ProduceRequestTopicPartition{{Records: skipped.Filler(end, end+500_000_000-1, 0)}},
 	}}
 	resp, err := req.RequestWith(t.Context(), b.Client())
 	clitest.Check(t, err)

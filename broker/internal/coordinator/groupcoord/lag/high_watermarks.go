@@ -7,13 +7,13 @@ import (
 	"gregor/broker/internal/core/cluster"
 	"gregor/broker/internal/replication/replica"
 	"gregor/log"
-	"gregor/log/tierlog"
+	"gregor/log/skipped"
 )
 
 // Listed is an offset that the leader of a partition has reported.
 type Listed struct {
 	Offset int64
-	Skips  tierlog.Skips // of the whole log; not always set with a log start offset
+	Skips  skipped.Ranges // of the whole log; not always set with a log start offset
 }
 
 // HighWatermarks returns the high watermark of each partition whose leader is available. It asks other leaders through
@@ -44,7 +44,7 @@ func askLeaders(
 		switch l := p.Leadership(); {
 		case l.IsLeader && p.Log != nil:
 			if timestamp != timeLatest || !endIsUnknown(p) {
-				found[p] = Listed{local(p.Log), p.Log.Tier().Skips()}
+				found[p] = Listed{local(p.Log), p.Log.Skips()}
 			}
 		case !l.IsLeader && l.Leader != replica.NoLeader:
 			byLeader[l.Leader] = append(byLeader[l.Leader], p)

@@ -20,7 +20,7 @@ func (local) bounds(_ context.Context, partitions []*replica.Partition) map[*rep
 	all := make(map[*replica.Partition]bounds, len(partitions))
 	for _, p := range partitions {
 		if p.Log != nil && !endIsUnknown(p) {
-			all[p] = bounds{p.Log.StartOffset(), p.Log.LastStable(), p.Log.Tier().Skips()}
+			all[p] = bounds{p.Log.StartOffset(), p.Log.LastStable(), p.Log.Skips()}
 		}
 	}
 	return all

@@ -13,7 +13,7 @@ import (
 	"gregor/broker/internal/core/cluster"
 	"gregor/broker/internal/replication/replica"
 	"gregor/log/batch"
-	"gregor/log/tierlog"
+	"gregor/log/skipped"
 )
 
 // Position is a committed offset.
@@ -26,7 +26,7 @@ type Position struct {
 type Lag struct {
 	Records int64
 	// Skips are those of the partition. Records does not include them.
-	Skips tierlog.Skips
+	Skips skipped.Ranges
 	// Age is the age of the next batch to read, or 0 if there is none. It is valid only if HasAge is set: the batch may
 	// have no timestamp, or may not have been read in time.
 	Age    time.Duration
@@ -49,7 +49,7 @@ type leader interface {
 // bounds are the log start offset and the last stable offset of a partition, and the offsets that it has skipped.
 type bounds struct {
 	start, end int64
-	skips      tierlog.Skips
+	skips      skipped.Ranges
 }
 
 // search is the progress of looking for the next record after a Position.
@@ -228,7 +228,7 @@ func (s *search) advance(ctx context.Context, from leader, r *Reading) {
 	}
 }
 
-func (s *search) lag(end int64, skips tierlog.Skips, now time.Time) Lag {
+func (s *search) lag(end int64, skips skipped.Ranges, now time.Time) Lag {
 	if skips.Next(s.offset) >= end {
 		return Lag{Skips: skips, HasAge: true}
 	}

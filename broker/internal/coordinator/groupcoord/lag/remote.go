@@ -11,7 +11,7 @@ import (
 	"gregor/broker/internal/replication/replica"
 	"gregor/internal/protocol"
 	"gregor/log/logdir"
-	"gregor/log/tierlog"
+	"gregor/log/skipped"
 )
 
 // maxFetchedBytes limits what one measurement fetches from one broker. Fetch cannot return less than a whole batch.
@@ -74,7 +74,7 @@ func (r *remote) listOffsets(
 	for _, t := range resp.(*kmsg.ListOffsetsResponse).Topics {
 		for _, p := range t.Partitions {
 			if p.ErrorCode == 0 {
-				skips := tierlog.DecodeSkips(protocol.Tagged(&p.UnknownTags, protocol.SkipsTag))
+				skips := skipped.Decode(protocol.Tagged(&p.UnknownTags, protocol.SkipsTag))
 				offsets[logdir.TopicPartition{Topic: t.Topic, Partition: p.Partition}] = Listed{p.Offset, skips}
 			}
 		}

@@ -16,7 +16,7 @@ import (
 	"gregor/broker/internal/core/prose"
 	"gregor/broker/internal/core/relay"
 	"gregor/broker/internal/replication/replica"
-	"gregor/log/tierlog"
+	"gregor/log/skipped"
 )
 
 // groupPatience is the time for reading the batch headers of one group.
@@ -82,9 +82,9 @@ type Partition struct {
 	End   *int64 `json:"end_offset,string"`
 	Lag
 	// Next, Transactional and Skips are those of lag.Reading. They do not travel between brokers.
-	Next          *int64        `json:"-"`
-	Transactional bool          `json:"-"`
-	Skips         tierlog.Skips `json:"-"`
+	Next          *int64         `json:"-"`
+	Transactional bool           `json:"-"`
+	Skips         skipped.Ranges `json:"-"`
 	// Members are the ids of those that have the partition. Only a share group gives it to several.
 	Members []string `json:"member_ids"`
 	// Clients are the client ids of the Members.

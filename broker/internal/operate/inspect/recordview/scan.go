@@ -135,7 +135,7 @@ func (s *scan) open(l wholelog.Log, offset int64) (err error) {
 		offset = bounds.To
 	}
 	offset = max(offset, bounds.From)
-	s.at.Skips = l.Tier().Skips()
+	s.at.Skips = l.Skips()
 	s.at.Readable, s.at.Held = bounds, s.at.Skips.Count(bounds.To, high)
 	s.at.First, s.at.Next, s.at.Opened = offset, offset, true
 	return nil

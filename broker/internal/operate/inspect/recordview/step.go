@@ -11,7 +11,7 @@ import (
 	"gregor/broker/internal/operate/inspect/recordmatch"
 	"gregor/broker/internal/storage/committed"
 	"gregor/internal/protocol"
-	"gregor/log/tierlog"
+	"gregor/log/skipped"
 )
 
 // The limits of one step on one broker. A batch that has been begun is finished.
@@ -111,7 +111,7 @@ type progress struct {
 	Readable    committed.Span // narrowed by Since and Newer
 	Held        int64          // the offsets from Readable.To to the high watermark
 	First, Next int64          // the positions before and after the step
-	Skips       tierlog.Skips  `json:",omitempty"`
+	Skips       skipped.Ranges `json:",omitempty"`
 	Opened      bool           // the fields above are set
 	Code        int16
 	Message     string

@@ -246,7 +246,7 @@ func describePartition(view *cluster.Snapshot, p *replica.Partition) Partition {
 			Start: p.Log.StartOffset(), LastStable: p.Log.LastStable(), HighWatermark: p.Log.HighWatermark(),
 			End: p.Log.EndOffset(), Bytes: p.Log.Size(), LastWrite: timeOf(p.Log.NewestTimestamp()),
 		}
-		row.Log.Records = p.Log.Tier().Skips().Count(row.Log.Start, row.Log.HighWatermark)
+		row.Log.Records = p.Log.Skips().Count(row.Log.Start, row.Log.HighWatermark)
 	}
 	return row
 }

@@ -10,7 +10,6 @@ import (
 	"gregor/broker/internal/storage/maintenance"
 	"gregor/internal/protocol"
 	"gregor/log"
-	"gregor/log/tierlog"
 )
 
 // describe says why a segment is there. A new verdict of package log needs only a sentence in n.verdict.
@@ -54,7 +53,7 @@ func (n *narrator) verdict(s log.SegmentForecast) string {
 			prose.Bytes(s.BytesToGo))
 	case log.KeepUnlimited:
 		return "It is kept because retention is unlimited."
-	case tierlog.KeepSkipped:
+	case log.KeepSkipped:
 		return "It has only skipped offsets, and is kept until the next record is deleted."
 	case maintenance.KeepUntilRun:
 		return "It is beyond the retention, and waits for the next scheduled run" + n.nextRun() + "."

@@ -23,7 +23,7 @@ type Remote struct {
 
 func (l *local) remote(p *replica.Partition) (*Remote, error) {
 	usage, err := l.Tiered.Partition(p)
-	return &Remote{usage, p.Log.Tier().LocalStart()}, err
+	return &Remote{usage, p.Log.LocalStart()}, err
 }
 
 // Tiering sums up the partitions of a tiered topic.

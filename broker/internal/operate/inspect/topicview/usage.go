@@ -58,7 +58,7 @@ func (l *local) usage(t *replica.Topic) (u Usage) {
 			continue
 		}
 		u.reported++
-		u.Records += p.Log.Tier().Skips().Count(p.Log.StartOffset(), p.Log.HighWatermark())
+		u.Records += p.Log.Skips().Count(p.Log.StartOffset(), p.Log.HighWatermark())
 		u.Bytes += size
 		newest = max(newest, p.Log.NewestTimestamp())
 		if p.Log.Err() != nil {

@@ -136,7 +136,7 @@ func findPin(l *log.Log, now time.Time) (pin, bool) {
 	if err := l.CheckComplete(stable, high); err != nil {
 		found.Loss = err.Error()
 	}
-	waiting := l.Tier().Skips().Count(stable, high)
+	waiting := l.Skips().Count(stable, high)
 	found.LostEnd = waiting < high-stable
 	found.Partition = Partition{LastStable: stable, HighWatermark: high, Waiting: waiting, Later: open}
 	return found, l.LastStable() == stable

@@ -15,7 +15,7 @@ import (
 	"gregor/cmd/gregor/internal/client/admin"
 	"gregor/cmd/gregor/internal/client/connect"
 	"gregor/cmd/gregor/internal/term/terminal"
-	"gregor/log/tierlog"
+	"gregor/log/skipped"
 )
 
 // Topic describes a topic. A figure that is unknown for one of its partitions is nil.
@@ -44,7 +44,7 @@ type Partition struct {
 	Records   *int64  `json:"records"`
 	Bytes     *Size   `json:"bytes"`
 
-	Skips tierlog.Skips `json:"-"`
+	Skips skipped.Ranges `json:"-"`
 }
 
 // Size is a number of bytes that is printed with a unit.
@@ -111,7 +111,7 @@ func warnOfFailedLogs(s *admin.Session, topics []Topic) {
 // figures are the responses of the partitions' leaders.
 type figures struct {
 	starts, ends kadm.ListedOffsets
-	skips        map[kadm.Partition]tierlog.Skips
+	skips        map[kadm.Partition]skipped.Ranges
 	dirs         kadm.DescribedAllLogDirs
 	moves        kadm.ListPartitionReassignmentsResponses
 }

@@ -8,18 +8,18 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"gregor/internal/protocol"
-	"gregor/log/tierlog"
+	"gregor/log/skipped"
 )
 
 // Skips returns the offsets that restores have skipped in the partitions whose ends were listed. It needs a request of
 // its own, because kadm drops tagged fields. A leader that does not tell leaves its partitions out.
-func Skips(ctx context.Context, client *kgo.Client, ends kadm.ListedOffsets) map[kadm.Partition]tierlog.Skips {
+func Skips(ctx context.Context, client *kgo.Client, ends kadm.ListedOffsets) map[kadm.Partition]skipped.Ranges {
 	const earliest = -2 // never waits
 	req := kmsg.NewPtrListOffsetsRequest()
 	for topic, partitions := range ends {
 		t := kmsg.ListOffsetsRequestTopic{Topic: topic}
 		for _, end := range partitions {
-			if end.Err == nil && end.Offset >= tierlog.MinSkipped {
+			if end.Err == nil && end.Offset >= skipped.MinOffsets {
 				query := kmsg.NewListOffsetsRequestTopicPartition()
 				query.Partition, query.Timestamp = end.Partition, earliest
 				query.UnknownTags.Set(protocol.SkipsTag, []byte{1})
@@ -33,7 +33,7 @@ func Skips(ctx context.Context, client *kgo.Client, ends kadm.ListedOffsets) map
 	if len(req.Topics) == 0 {
 		return nil
 	}
-	skips := map[kadm.Partition]tierlog.Skips{}
+	skips := map[kadm.Partition]skipped.Ranges{}
 	for _, shard := range client.RequestSharded(ctx, req) {
 		if shard.Err != nil {
 			continue
@@ -41,7 +41,7 @@ func Skips(ctx context.Context, client *kgo.Client, ends kadm.ListedOffsets) map
 		for _, t := range shard.Resp.(*kmsg.ListOffsetsResponse).Topics {
 			for _, p := range t.Partitions {
 				id := kadm.Partition{Topic: t.Topic, Partition: p.Partition}
-				skips[id] = tierlog.DecodeSkips(protocol.Tagged(&p.UnknownTags, protocol.SkipsTag))
+				skips[id] = skipped.Decode(protocol.Tagged(&p.UnknownTags, protocol.SkipsTag))
 			}
 		}
 	}

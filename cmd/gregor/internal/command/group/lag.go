@@ -12,7 +12,7 @@ import (
 	"gregor/cmd/gregor/internal/client/admin"
 	"gregor/cmd/gregor/internal/client/inventory"
 	"gregor/cmd/gregor/internal/term/terminal"
-	"gregor/log/tierlog"
+	"gregor/log/skipped"
 )
 
 // partition is a group's progress in one partition. Without a committed offset there is no lag, rather than zero.
@@ -28,7 +28,7 @@ type partition struct {
 	SharedBy []string `json:"member_ids,omitempty"`
 
 	start *int64 // of the log
-	skips tierlog.Skips
+	skips skipped.Ranges
 }
 
 // next returns the committed offset, or the log start if retention has passed it.

@@ -20,7 +20,7 @@ import (
 	"gregor/cmd/gregor/internal/client/connect"
 	"gregor/cmd/gregor/internal/client/fetch"
 	"gregor/cmd/gregor/internal/client/inventory"
-	"gregor/log/tierlog"
+	"gregor/log/skipped"
 )
 
 const retryInterval = 100 * time.Millisecond
@@ -42,7 +42,7 @@ type Partition struct {
 	Topic      string
 	Index      int32
 	Start, End int64
-	Skips      tierlog.Skips
+	Skips      skipped.Ranges
 
 	cluster       *Cluster
 	topicID       [16]byte

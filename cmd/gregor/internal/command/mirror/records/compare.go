@@ -11,7 +11,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kgo"
 
-	"gregor/log/mirrorlog"
+	"gregor/log"
 )
 
 // Comparison compares the offsets from From up to To, with markers and aborted records.
@@ -88,7 +88,7 @@ func (c *Comparison) noteMissing(offset int64, in *Partition) {
 // standsIn reports whether the two clusters have each written a marker of their own after a failover. A link copies on
 // from there only if those agree.
 func standsIn(a, b *kgo.Record) bool {
-	ofStop := func(h kgo.RecordHeader) bool { return h.Key == mirrorlog.StopHeader }
+	ofStop := func(h kgo.RecordHeader) bool { return h.Key == log.StopHeader }
 	return a.Attrs.IsControl() && b.Attrs.IsControl() && slices.ContainsFunc(slices.Concat(a.Headers, b.Headers), ofStop)
 }
 

@@ -1,4 +1,4 @@
-package mirrorlog
+package log
 
 import (
 	"encoding/binary"
@@ -6,19 +6,9 @@ import (
 	"gregor/log/batch"
 )
 
-// ResetProducerID is the producer id of the reset marker, an ABORT marker at which a log forgets all earlier producers.
-// Two clusters hand out the same ids, so a local producer would otherwise inherit the state of a copied one.
-const ResetProducerID = 1 << 62
-
 // StopHeader is the record header of the markers that end a mirror. Its value is a StopNote. So the log alone tells any
 // later leader where the fork is, however many of the markers have reached it.
 const StopHeader = "gregor.mirror.stop"
-
-// The types in the key of a control record.
-const (
-	controlAbort  = 0
-	controlCommit = 1
-)
 
 // StopNote is stored in big-endian order. A later version may append fields.
 type StopNote struct {

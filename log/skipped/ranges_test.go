@@ -1,4 +1,4 @@
-package tierlog
+package skipped
 
 import (
 	"math"
@@ -7,7 +7,7 @@ import (
 )
 
 func TestSkipsAgreeWithAListOfTheRecords(t *testing.T) {
-	skips, records := Skips{{0, 2}, {4, 9}, {10, 13}}, []int64{2, 3, 9, 13, 14}
+	skips, records := Ranges{{0, 2}, {4, 9}, {10, 13}}, []int64{2, 3, 9, 13, 14}
 	for from := range int64(15) {
 		i, _ := slices.BinarySearch(records, from)
 		if got := skips.Next(from); got != records[i] {
@@ -29,21 +29,21 @@ func TestSkipsAgreeWithAListOfTheRecords(t *testing.T) {
 }
 
 func TestFinishedLeavesOutTheRangesThatWerePassed(t *testing.T) {
-	skips := Skips{{0, MinSkipped}, {MinSkipped + 5, 3*MinSkipped + 5}, {3*MinSkipped + 9, 4*MinSkipped + 9}}
-	for _, passed := range []int64{0, 2 * MinSkipped, 3 * MinSkipped} {
-		if got := skips.Finished(MinSkipped, passed+2); got != 2 {
+	skips := Ranges{{0, MinOffsets}, {MinOffsets + 5, 3*MinOffsets + 5}, {3*MinOffsets + 9, 4*MinOffsets + 9}}
+	for _, passed := range []int64{0, 2 * MinOffsets, 3 * MinOffsets} {
+		if got := skips.Finished(MinOffsets, passed+2); got != 2 {
 			t.Errorf("after %d skipped offsets, %d records are finished, want 2", passed, got)
 		}
 	}
 }
 
 func TestDecodeSkips(t *testing.T) {
-	valid := Skips{{1, 5}, {7, 1 << 40}}
-	if got := DecodeSkips(valid.Encode()); !slices.Equal(got, valid) {
+	valid := Ranges{{1, 5}, {7, 1 << 40}}
+	if got := Decode(valid.Encode()); !slices.Equal(got, valid) {
 		t.Errorf("got %v, want %v", got, valid)
 	}
-	for _, invalid := range []Skips{{{-1, 5}}, {{5, 1}}, {{1, 5}, {4, 9}}} {
-		if got := DecodeSkips(invalid.Encode()); got != nil {
+	for _, invalid := range []Ranges{{{-1, 5}}, {{5, 1}}, {{1, 5}, {4, 9}}} {
+		if got := Decode(invalid.Encode()); got != nil {
 			t.Errorf("accepted %v", got)
 		}
 	}

@@ -1,9 +1,12 @@
-package mirrorlog
+package log
 
 import (
 	"fmt"
+	"sort"
 	"strconv"
 	"strings"
+
+	"gregor/log/producer"
 )
 
 // Fork is where the records of another cluster end in a partition. The zero value says that it has none.
@@ -55,4 +58,42 @@ func ParseForks(text string) (forks Forks) {
 		forks = append(forks, Fork{offset, int32(epoch), marked})
 	}
 	return forks
+}
+
+// SetFork makes the log ignore the producers of the batches below the fork.
+func (l *Log) SetFork(fork Fork) {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	l.role.fork = fork
+}
+
+// FirstLocal returns the offset below which batches are another cluster's.
+func (l *Log) FirstLocal() int64 {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	return l.firstLocal()
+}
+
+// firstLocal is FirstLocal with Log.mu held.
+func (l *Log) firstLocal() int64 {
+	fork := l.role.fork
+	if fork.Offset == 0 {
+		return 0
+	}
+	epochs := l.epochs()
+	later := sort.Search(len(epochs), func(i int) bool { return epochs[i].Epoch > fork.LeaderEpoch })
+	if later < len(epochs) {
+		return min(fork.Offset, epochs[later].Start)
+	}
+	return fork.Offset
+}
+
+// localProducers returns the producer state without what it has learned below the fork. That is removed lazily, because
+// recovery and a follower may pass the fork before SetFork is called. Log.mu must be held.
+func (l *Log) localProducers() *producer.State {
+	if first := l.firstLocal(); first > 0 && first <= l.EndOffset() {
+		l.producers.ForgetBelow(first)
+		l.publishProducers()
+	}
+	return l.producers
 }
