@@ -11,6 +11,46 @@ import (
 	"gregor/log/producer"
 )
 
+// AppendOptions say how Append treats a batch.
+type AppendOptions struct {
+	LeaderEpoch int32
+	Sequence    SequenceRule
+	// Deferred is for a caller that appends several batches, to any logs, and then calls Commit on each log. The batch
+	// need not become durable before that.
+	Deferred bool
+}
+
+// SequenceRule says which sequence number a batch with a producer id must have.
+type SequenceRule int8
+
+const (
+	// SequenceNext continues the producer's last batch. A producer that the log does not know may begin anywhere.
+	SequenceNext SequenceRule = iota
+	// SequenceFromZero is SequenceNext, but a producer that the log does not know must begin at 0. It is for
+	// transaction version 2, which bumps the epoch with each transaction (KIP-890).
+	SequenceFromZero
+	// SequenceIgnored checks only the producer's epoch. It is for a batch that the broker builds inside a producer's
+	// transaction, such as a group's offsets.
+	SequenceIgnored
+)
+
+func (r SequenceRule) check(s *producer.State, b producer.Batch, now int64) (dup *producer.Accepted, err error) {
+	switch r {
+	case SequenceFromZero:
+		return s.CheckFromZero(b, now)
+	case SequenceIgnored:
+		return s.CheckOwn(b, now)
+	}
+	return s.Check(b, now)
+}
+
+// appendMode says how a batch reaches the disk.
+type appendMode struct {
+	deferred bool // see AppendOptions.Deferred
+	// pieces is set if the batch goes to the disk in pieces; see segment.writeInPieces.
+	pieces *sync.WaitGroup
+}
+
 // Append writes one batch of magic 2 that has passed batch.Check; h is its header. It stamps the base offset and the
 // leader epoch into b, and does not retain b. On return the batch is written but not yet durable. Consumers see it, or
 // the original of a duplicate, when the high watermark passes LastOffset.
@@ -20,55 +60,26 @@ import (
 //
 // The errors are those of package producer (wrapped), ErrNotLeader, ErrTooLarge, ErrNoSpace, ErrOffline and ErrClosed.
 // After an error, no part of b is in the log.
-func (l *Log) Append(b []byte, h batch.Header, leaderEpoch int32) (Appended, error) {
-	return l.appendBatch(b, h, leaderEpoch, appendMode{check: (*producer.State).Check})
-}
-
-// AppendFromZero is Append for a producer with transaction version 2, which bumps its epoch with each transaction. If
-// the log does not know the producer, the batch must have sequence 0 (KIP-890).
-func (l *Log) AppendFromZero(b []byte, h batch.Header, leaderEpoch int32) (Appended, error) {
-	return l.appendBatch(b, h, leaderEpoch, appendMode{check: (*producer.State).CheckFromZero})
-}
-
-// AppendOwn is Append for a batch that the broker builds inside a producer's transaction, such as a group's offsets. It
-// checks the producer's epoch, but not its sequence.
-func (l *Log) AppendOwn(b []byte, h batch.Header, leaderEpoch int32) (Appended, error) {
-	return l.appendBatch(b, h, leaderEpoch, appendMode{check: (*producer.State).CheckOwn})
-}
-
-// AppendDeferred is Append for a caller that appends several batches, to any logs, and then calls Commit on each log.
-// The batch need not become durable before that.
-func (l *Log) AppendDeferred(b []byte, h batch.Header, leaderEpoch int32) (Appended, error) {
-	return l.appendBatch(b, h, leaderEpoch, appendMode{check: (*producer.State).Check, deferred: true})
-}
-
-type appendMode struct {
-	// check decides if a producer's batch may be appended; see producer.State.Check.
-	check    func(*producer.State, producer.Batch, int64) (*producer.Accepted, error)
-	deferred bool // see AppendDeferred
-	// pieces is set if the batch goes to the disk in pieces; see segment.writeInPieces.
-	pieces *sync.WaitGroup
-}
-
-func (l *Log) appendBatch(b []byte, h batch.Header, leaderEpoch int32, mode appendMode) (Appended, error) {
+func (l *Log) Append(b []byte, h batch.Header, o AppendOptions) (Appended, error) {
 	if len(b) != h.Size() {
 		return Appended{}, fmt.Errorf("appending %d bytes as a batch of %d: %w", len(b), h.Size(), batch.ErrInvalid)
 	}
 	if h.ProducerID == batch.ResetProducerID {
 		return Appended{}, fmt.Errorf("producer id %d is reserved: %w", h.ProducerID, batch.ErrInvalid)
 	}
-	h.LeaderEpoch = leaderEpoch
+	h.LeaderEpoch = o.LeaderEpoch
+	mode := appendMode{deferred: o.Deferred}
 	if len(b) >= 2*writebackBytes && l.cfg.Load().FlushMessages == 1 {
 		mode.pieces = new(sync.WaitGroup)
 	}
 	l.mu.Lock()
-	out, err := l.append(b, &h, mode)
+	out, err := l.append(b, &h, o.Sequence, mode)
 	l.mu.Unlock()
 	if errors.Is(err, producer.ErrOutOfOrder) {
 		// Another connection may have done the backfill meanwhile, so the batch is always checked again.
 		if err = l.backfill(producerBatch(&h)); err == nil {
 			l.mu.Lock()
-			out, err = l.append(b, &h, mode)
+			out, err = l.append(b, &h, o.Sequence, mode)
 			l.mu.Unlock()
 		}
 	}
@@ -83,13 +94,13 @@ func (l *Log) appendBatch(b []byte, h batch.Header, leaderEpoch int32, mode appe
 }
 
 // append checks the producer's epoch and sequence, and writes the batch. Log.mu must be held.
-func (l *Log) append(b []byte, h *batch.Header, mode appendMode) (Appended, error) {
+func (l *Log) append(b []byte, h *batch.Header, rule SequenceRule, mode appendMode) (Appended, error) {
 	if err := l.acceptsAppends(); err != nil {
 		return Appended{}, err
 	}
 	now := l.now().UnixMilli()
 	if h.ProducerID >= 0 {
-		dup, err := mode.check(l.localProducers(), producerBatch(h), l.producerTime(now))
+		dup, err := rule.check(l.localProducers(), producerBatch(h), l.producerTime(now))
 		if err != nil {
 			return Appended{}, fmt.Errorf("append refused: %w", err)
 		}

@@ -38,7 +38,7 @@ func BenchmarkAppend(b *testing.B) {
 				b.ReportAllocs()
 				for b.Loop() {
 					h.MaxTimestamp++
-					if _, err := l.Append(data, h, 1); err != nil {
+					if _, err := l.Append(data, h, AppendOptions{LeaderEpoch: 1}); err != nil {
 						b.Fatal(err)
 					}
 					h.BaseSequence += boolInt(producer)
@@ -80,7 +80,9 @@ func BenchmarkRead(b *testing.B) {
 				b.ReportAllocs()
 				offset := int64(0)
 				for b.Loop() {
-					s, err := l.Read(offset, 1<<20, ToHighWatermark, true)
+					s, err := l.Fetch(FetchRequest{
+						Offset: offset, MaxBytes: 1 << 20, Limit: ToHighWatermark, MinOne: true,
+					})
 					if err != nil || s.Size == 0 {
 						b.Fatal(s.Size, err)
 					}
@@ -102,7 +104,7 @@ func BenchmarkReadTail(b *testing.B) {
 	}
 	b.ReportAllocs()
 	for b.Loop() {
-		s, err := l.Read(l.EndOffset()-1, 1<<20, ToLogEnd, true)
+		s, err := l.Fetch(FetchRequest{Offset: l.EndOffset() - 1, MaxBytes: 1 << 20, Limit: ToLogEnd, MinOne: true})
 		if err != nil || s.Size == 0 {
 			b.Fatal(s.Size, err)
 		}

@@ -470,7 +470,7 @@ func (c *cleaner) entries(s *segment, from int64, visit func(b []byte) (bool, er
 		if err != nil {
 			return s.damaged(&scan, err)
 		}
-		if err := checkPlace(&scan.entry, floor, list.limit(i)); err != nil { // Read trusts the output
+		if err := checkPlace(&scan.entry, floor, list.limit(i)); err != nil { // Fetch trusts the output
 			return s.corrupt(scan.at, err)
 		}
 		more, err := c.visit(&scan, file, visit)

@@ -70,7 +70,7 @@ func readWhileCleaned(t *testing.T, l *Log, seed uint64, stop *atomic.Bool) {
 	for !stop.Load() {
 		from, high := l.StartOffset(), l.HighWatermark()
 		offset := from + rng.Int64N(high-from+1)
-		s, err := l.Read(offset, 4000, ToHighWatermark, true)
+		s, err := l.Fetch(FetchRequest{Offset: offset, MaxBytes: 4000, Limit: ToHighWatermark, MinOne: true})
 		if errors.Is(err, ErrOffsetOutOfRange) && l.StartOffset() > offset {
 			continue
 		}
@@ -84,7 +84,7 @@ func readWhileCleaned(t *testing.T, l *Log, seed uint64, stop *atomic.Bool) {
 			}
 			continue
 		}
-		b := content(t, &s)
+		b := content(t, &s.Slice)
 		s.Release()
 		for next := offset; len(b) >= batch.HeaderSize; {
 			e, err := batch.ReadEntry(b)

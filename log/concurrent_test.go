@@ -18,7 +18,7 @@ import (
 func TestConcurrent(t *testing.T) {
 	fsys := vfs.OS()
 	dir := t.TempDir()
-	c := commit.New(fsys, dir, nil)
+	c := commit.New(dir, nil)
 	defer c.Close()
 	o := Options{FS: fsys, Dir: filepath.Join(dir, "topic-0"), LogStart: -1, Committer: c, Handles: NewHandleCache(fsys, 3)}
 	o.Config = Config{SegmentBytes: 8 << 10, IndexIntervalBytes: 200}
@@ -76,7 +76,7 @@ func consume(t *testing.T, l *Log, done *atomic.Bool) {
 	w := &channel{make(chan struct{}, 1)}
 	offset := int64(0)
 	for {
-		s, err := l.Read(offset, 4<<10, ToHighWatermark, true)
+		s, err := l.Fetch(FetchRequest{Offset: offset, MaxBytes: 4 << 10, Limit: ToHighWatermark, MinOne: true})
 		if err != nil {
 			t.Error(err)
 			return
@@ -94,7 +94,7 @@ func consume(t *testing.T, l *Log, done *atomic.Bool) {
 			}
 			continue
 		}
-		b := content(t, &s)
+		b := content(t, &s.Slice)
 		s.Release()
 		for len(b) >= batch.HeaderSize {
 			h, err := batch.ReadHeader(b)
@@ -128,18 +128,20 @@ func TestReadersDuringTruncation(t *testing.T) {
 		all.Go(func() {
 			for !done.Load() {
 				offset := random.Int64N(stable)
-				s, err := l.Read(offset, 1, ToHighWatermark, true)
+				s, err := l.Fetch(FetchRequest{Offset: offset, MaxBytes: 1, Limit: ToHighWatermark, MinOne: true})
 				if err != nil {
 					t.Error(err)
 					return
 				}
-				b := content(t, &s)
+				b := content(t, &s.Slice)
 				s.Release()
 				if string(b) != string(want[offset/3*3]) {
 					t.Errorf("offset %d is something else", offset)
 					return
 				}
-				s, err = l.Read(stable+random.Int64N(30), 100, ToLogEnd, true)
+				s, err = l.Fetch(FetchRequest{
+					Offset: stable + random.Int64N(30), MaxBytes: 100, Limit: ToLogEnd, MinOne: true,
+				})
 				if err != nil && !errors.Is(err, ErrOffsetOutOfRange) {
 					t.Errorf("follower: %v", err)
 					return

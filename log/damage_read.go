@@ -164,7 +164,7 @@ func (s *segment) checkGap(pos, offset int64) error {
 	if pos >= s.untrustedEnd() || s.checked.covers(pos, pos+1) {
 		return nil
 	}
-	slice, err := s.log.Read(offset, 0, ToLogEnd, false)
+	slice, err := s.log.Fetch(FetchRequest{Offset: offset, Limit: ToLogEnd})
 	slice.Release()
 	if _, damaged := errors.AsType[*CorruptError](err); damaged {
 		return err
@@ -172,7 +172,7 @@ func (s *segment) checkGap(pos, offset int64) error {
 	return nil
 }
 
-// CheckOffsets checks the offsets of the batches in [from, to) as Read does, but also if this process has just written
+// CheckOffsets checks the offsets of the batches in [from, to) as Fetch does, but also if this process has just written
 // or checked them. Damage is reported as by Verify. Offsets outside the local log are ignored.
 func (l *Log) CheckOffsets(from, to int64) error {
 	for {

@@ -32,7 +32,7 @@ func inheritedLog(t *testing.T) (Options, int) {
 // consumeInOrder returns the offset at which reading ends or fails.
 func consumeInOrder(t *testing.T, l *Log, offset int64, maxBytes int) (int64, error) {
 	for offset < l.EndOffset() {
-		s, err := l.Read(offset, maxBytes, ToLogEnd, true)
+		s, err := l.Fetch(FetchRequest{Offset: offset, MaxBytes: maxBytes, Limit: ToLogEnd, MinOne: true})
 		if err != nil {
 			return offset, err
 		}
@@ -86,7 +86,7 @@ func TestOffsetsAreCheckedOnce(t *testing.T) {
 	l := mustOpen(t, o)
 	defer l.Abandon()
 	read := func() {
-		s, err := l.Read(30, 1<<20, ToLogEnd, true)
+		s, err := l.Fetch(FetchRequest{Offset: 30, MaxBytes: 1 << 20, Limit: ToLogEnd, MinOne: true})
 		must(t, err)
 		s.Release()
 	}
@@ -176,7 +176,7 @@ func TestCheckOfOffsetsDoesNotAllocate(t *testing.T) {
 	allocations := func(age time.Duration) float64 {
 		return testing.AllocsPerRun(100, func() {
 			l.opened = l.opened.Add(-age)
-			s, err := l.Read(9, 1<<20, ToLogEnd, true)
+			s, err := l.Fetch(FetchRequest{Offset: 9, MaxBytes: 1 << 20, Limit: ToLogEnd, MinOne: true})
 			must(t, err)
 			s.Release()
 		})

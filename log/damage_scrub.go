@@ -34,7 +34,7 @@ type Damage struct {
 	End     int64 // the position after the damaged bytes, which begin at Pos
 	// The records that were there have offsets of at least First, and below Next.
 	First, Next int64
-	// BadHeader says that a scan cannot follow the batch headers through the damage. Read skips it after Scrub, but
+	// BadHeader says that a scan cannot follow the batch headers through the damage. Fetch skips it after Scrub, but
 	// operations that need the whole segment may fail: AbortedIn, a search by timestamp, and retention.
 	BadHeader bool
 	// Salvageable says that PlanSalvage finds the damage too. It does not compare batches with the leader epochs or the

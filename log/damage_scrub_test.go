@@ -291,7 +291,7 @@ func TestMoveKeepsAPatch(t *testing.T) {
 
 func TestFollowerRejectsAnOffsetThatTheNextBatchOverlaps(t *testing.T) {
 	l := newScrubLog(t, newFS(t), false, leaders(t, 0, 0))
-	if _, err := l.follower.Append(leaders(t, 0, 3, 22, 9)); !errors.Is(err, ErrOverlap) || l.EndOffset() != 6 {
+	if _, err := l.follower.Append(leaders(t, 0, 3, 22, 9), CopyOptions{}); !errors.Is(err, ErrOverlap) || l.EndOffset() != 6 {
 		t.Fatalf("the log ends at %d: %v", l.EndOffset(), err)
 	}
 }

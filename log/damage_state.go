@@ -56,10 +56,10 @@ func (s *segment) corrupt(pos int64, err error) error {
 	return &CorruptError{File: s.path(logExt), Pos: pos, Err: err}
 }
 
-// Verify checks the checksums, offsets and leader epochs of the batches that Read returns for offset and maxBytes, as a
-// follower would. It checks at least one batch. Damage is a *CorruptError; the other errors are those of Read.
+// Verify checks the checksums, offsets and leader epochs of the batches that Fetch returns for offset and maxBytes, as
+// a follower would. It checks at least one batch. Damage is a *CorruptError; the other errors are those of Fetch.
 func (l *Log) Verify(offset int64, maxBytes int) error {
-	slice, err := l.Read(offset, math.MaxInt, ToLogEnd, true)
+	slice, err := l.Fetch(FetchRequest{Offset: offset, MaxBytes: math.MaxInt, Limit: ToLogEnd, MinOne: true})
 	defer slice.Release()
 	if err != nil || slice.Size == 0 {
 		return err

@@ -50,7 +50,7 @@ func TestDeleteDelay(t *testing.T) {
 	c := newClock()
 	o.Now, o.Config.FileDeleteDelayMs = c.Now, 60_000
 	l, want := rolled(t, o, 5)
-	reading, err := l.Read(0, 1<<20, ToHighWatermark, true)
+	reading, err := l.Fetch(FetchRequest{Offset: 0, MaxBytes: 1 << 20, Limit: ToHighWatermark, MinOne: true})
 	must(t, err)
 	must(t, l.AdvanceStart(7))
 	if got := strings.Join(deletedFiles(t, o), " "); got != ".index.deleted .log.deleted .timeindex.deleted" {
@@ -70,11 +70,11 @@ func TestDeleteDelay(t *testing.T) {
 		t.Fatalf("next sweep at %v, left %v", next, deletedFiles(t, o))
 	}
 	sameBatches(t, readAll(t, l, 18, ToHighWatermark), want, 18, 30)
-	if got := content(t, &reading); string(got[:len(want[0])]) != string(want[0]) {
+	if got := content(t, &reading.Slice); string(got[:len(want[0])]) != string(want[0]) {
 		t.Fatal("a slice is not readable after its segment was deleted")
 	}
 	reading.Release()
-	if _, err := l.Read(17, 1, ToHighWatermark, true); !errors.Is(err, ErrOffsetOutOfRange) {
+	if _, err := l.Fetch(FetchRequest{Offset: 17, MaxBytes: 1, Limit: ToHighWatermark, MinOne: true}); !errors.Is(err, ErrOffsetOutOfRange) {
 		t.Fatalf("reading below the start: %v", err)
 	}
 	must(t, l.Close())

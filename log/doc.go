@@ -1,5 +1,5 @@
 // Package log is the segmented log of one partition, stored in Apache Kafka's formats. [Open] recovers a directory,
-// [Log.Append] adds a batch, and [Log.Read] returns a range of a segment file. The example shows the core:
+// [Log.Append] adds a batch, and [Log.Fetch] returns a range of a segment file. The example shows the core:
 //
 //   - A segment is a sequence of entries, each framed by an 8-byte offset and a 4-byte size (batch/entry.go). An entry
 //     is a record batch of magic 2, or a message or compressed message set of magic 0 or 1. A log may mix them.

@@ -21,13 +21,13 @@ func Example() {
 		builder.Append(timestamp, nil, []byte("ordered"))
 		builder.Append(timestamp+500, nil, []byte("shipped"))
 		b := must(builder.Finish(nil))
-		at := must(l.Append(b, must(batch.ReadHeader(b)), 0))
+		at := must(l.Append(b, must(batch.ReadHeader(b)), log.AppendOptions{}))
 		fmt.Printf("appended offsets %d to %d in %d bytes\n", at.BaseOffset, at.LastOffset, len(b))
 	}
 	check(l.Flush())
 
-	// Read returns a range of the segment file for sendfile. It begins with the batch that holds the offset.
-	slice := must(l.Read(3, 1<<20, log.ToHighWatermark, true))
+	// Fetch returns a range of the segment file for sendfile. It begins with the batch that holds the offset.
+	slice := must(l.Fetch(log.FetchRequest{Offset: 3, MaxBytes: 1 << 20, Limit: log.ToHighWatermark, MinOne: true}))
 	fmt.Printf("offset 3: send %d bytes from position %d\n", slice.Size, slice.Pos)
 
 	// Each batch is framed by its base offset and the size of the rest.

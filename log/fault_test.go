@@ -96,7 +96,7 @@ func (r *faultRun) read() {
 	r.high = max(r.high, r.l.HighWatermark())
 	offset := r.l.StartOffset()
 	for offset < r.l.HighWatermark() {
-		s, err := r.l.Read(offset, 1<<20, ToHighWatermark, true)
+		s, err := r.l.Fetch(FetchRequest{Offset: offset, MaxBytes: 1 << 20, Limit: ToHighWatermark, MinOne: true})
 		if err != nil {
 			r.note(err)
 			return
@@ -265,14 +265,14 @@ func TestReadsEndAtTheRecoveryPointAfterAFailedSync(t *testing.T) {
 	if err := p.Flush(); !errors.Is(err, ErrOffline) {
 		t.Fatalf("flush: %v", err)
 	}
-	s, err := p.Read(0, 1<<20, ToLogEnd, true)
+	s, err := p.Fetch(FetchRequest{Offset: 0, MaxBytes: 1 << 20, Limit: ToLogEnd, MinOne: true})
 	must(t, err)
 	defer s.Release()
 	if want := len(p.written[0]) + len(p.written[1]); s.Size != want {
 		t.Errorf("a read returns %d bytes, and %d are synced", s.Size, want)
 	}
 	for offset := int64(2); offset < 4; offset++ {
-		if _, err := p.Read(offset, 1<<20, ToLogEnd, true); !errors.Is(err, ErrOffline) {
+		if _, err := p.Fetch(FetchRequest{Offset: offset, MaxBytes: 1 << 20, Limit: ToLogEnd, MinOne: true}); !errors.Is(err, ErrOffline) {
 			t.Errorf("reading offset %d: %v", offset, err)
 		}
 	}
@@ -286,7 +286,9 @@ func TestReadsEndAtTheRecoveryPointOnceAFailedSyncIsAnnounced(t *testing.T) {
 	var p *testLog
 	var readErr error
 	p = newTestLog(t, func(o *Options) {
-		o.Offline = func() { _, readErr = p.Read(1, 1<<20, ToLogEnd, true) }
+		o.Offline = func() {
+			_, readErr = p.Fetch(FetchRequest{Offset: 1, MaxBytes: 1 << 20, Limit: ToLogEnd, MinOne: true})
+		}
 	})
 	p.run(1, 100, time.Second)
 	p.add(100)
@@ -304,7 +306,7 @@ func TestLostUnsyncedBytesAreNotBlamedOnTheIndex(t *testing.T) {
 	p.run(2, 100, time.Second)
 	p.add(100)
 	must(t, p.mem.LoseWrites(p.list.Load().active().path(logExt), true))
-	if _, err := p.Read(2, 1<<20, ToLogEnd, true); err == nil {
+	if _, err := p.Fetch(FetchRequest{Offset: 2, MaxBytes: 1 << 20, Limit: ToLogEnd, MinOne: true}); err == nil {
 		t.Error("the lost batch was read")
 	}
 	if lines.has("index entry is wrong") {

@@ -5,22 +5,28 @@ import (
 	"math"
 
 	"gregor/internal/invariants"
+	"gregor/log/diskturn"
 )
 
-// FetchRequest says what Fetch is to read. The first four fields are the arguments of Read.
+// FetchRequest says what Fetch is to read.
 type FetchRequest struct {
-	Offset   int64
+	Offset int64
+	// MaxBytes bounds the slice. With math.MaxInt, Fetch checks only the first batch, and leaves the others to
+	// Slice.Headers.
 	MaxBytes int
 	Limit    ReadLimit
-	MinOne   bool
+	// MinOne keeps the first batch whole, even if it is larger than MaxBytes.
+	MinOne bool
 	// Aborted asks for the aborted transactions among the records.
 	Aborted bool
 	// Trim, if set, looks at the records before their transactions are looked up. It returns how many bytes of the
 	// slice to keep, and whether any of them may be transactional. It is not called for an empty slice, and is called
 	// again if the read has to be repeated. It must not release the slice.
 	Trim func(Slice) (size int, transactional bool, err error)
-
-	_ struct{} // more fields may follow
+	// InTurn is for a read that no acknowledgement waits for, on behalf of Reader. Records that are not in the page
+	// cache are read when the disk has time for them, so the caller must hold no lock that appends need.
+	InTurn bool
+	Reader diskturn.Reader
 }
 
 // Watermarks are the offsets of a log at one moment. Each is at most the next.
@@ -42,15 +48,18 @@ type Fetched struct {
 	Aborted []AbortedTxn
 }
 
-// Fetch is Read with all that a reader needs to interpret the records. The records, the watermarks and the aborted
-// transactions are those of one moment, whatever appends, retention, compaction and truncation do during the call.
-// After an error there is no slice, but the watermarks and End are set.
-func (l *Log) Fetch(r FetchRequest) (Fetched, error) { return l.fetch(readTurns{}, r) }
-
 // Watermarks returns the current watermarks, for a caller that reads no records.
 func (l *Log) Watermarks() Watermarks { return l.view(ToHighWatermark).Watermarks }
 
-func (l *Log) fetch(turns readTurns, r FetchRequest) (Fetched, error) {
+// Fetch returns a slice of one segment, from the batch that holds r.Offset up to r.Limit. The slice is empty if the
+// offset is at or above the limit, and an offset outside [LocalStart, EndOffset] is ErrOffsetOutOfRange. The slice may
+// end inside a batch. It ends before a batch whose offset contradicts its neighbours, and reading that batch is a
+// *CorruptError.
+//
+// The records, the watermarks and the aborted transactions are those of one moment, whatever appends, retention,
+// compaction and truncation do during the call. After an error there is no slice, but the watermarks and End are set.
+func (l *Log) Fetch(r FetchRequest) (Fetched, error) {
+	turns := l.turnsOf(&r)
 	for {
 		v := l.view(r.Limit)
 		out := Fetched{Watermarks: v.Watermarks, End: v.bound.offset}

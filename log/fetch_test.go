@@ -82,11 +82,11 @@ func TestFetchIsOfOneMoment(t *testing.T) {
 
 func TestAbortedForRefusesADeletedSegment(t *testing.T) {
 	l := abortedLog(t, false)
-	slice, err := l.Read(0, 1, ToLastStable, true)
+	slice, err := l.Fetch(FetchRequest{Offset: 0, MaxBytes: 1, Limit: ToLastStable, MinOne: true})
 	must(t, err)
 	defer slice.Release()
 	must(t, l.AdvanceStart(3))
-	if aborted, err := l.AbortedFor(0, &slice); !errors.Is(err, ErrSegmentChanged) {
+	if aborted, err := l.AbortedFor(0, &slice.Slice); !errors.Is(err, ErrSegmentChanged) {
 		t.Errorf("got %v and the error %v, want ErrSegmentChanged", aborted, err)
 	}
 }

@@ -122,7 +122,7 @@ func TestForecastOfDeletedSegments(t *testing.T) {
 	l := stamped(t, o, 1000, 2000, 3000)
 	defer l.Abandon()
 	l.SetConfig(Config{FileDeleteDelayMs: 500})
-	reader, err := l.Read(0, 100, ToHighWatermark, true)
+	reader, err := l.Fetch(FetchRequest{Offset: 0, MaxBytes: 100, Limit: ToHighWatermark, MinOne: true})
 	must(t, err)
 	must(t, l.AdvanceStart(4))
 	due := now.Now().UnixMilli() + 500

@@ -91,9 +91,9 @@ func FuzzIndexes(f *testing.F) {
 		l := mustOpen(t, o)
 		defer l.Abandon()
 		for _, offset := range []int64{0, 1, second - 1, second, second + 5, end - 1} {
-			s, err := l.Read(offset, 1, ToHighWatermark, true)
+			s, err := l.Fetch(FetchRequest{Offset: offset, MaxBytes: 1, Limit: ToHighWatermark, MinOne: true})
 			must(t, err)
-			if b := content(t, &s); string(b) != string(want[offset/3*3]) {
+			if b := content(t, &s.Slice); string(b) != string(want[offset/3*3]) {
 				t.Fatalf("offset %d is something else", offset)
 			}
 			s.Release()

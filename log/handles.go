@@ -62,7 +62,7 @@ func (c *HandleCache) SetLimits(writing, reading int) {
 	c.writers.limit, c.maxReading = max(writing, 1), max(reading, 1)
 }
 
-// ShortOfFiles reports whether slices hold as many files open as the limits of the log's HandleCache allow. Read still
+// ShortOfFiles reports whether slices hold as many files open as the limits of the log's HandleCache allow. Fetch still
 // works, but a caller that has slices should release or detach any further ones.
 func (l *Log) ShortOfFiles() bool { return l.handles.crowded.Load() }
 

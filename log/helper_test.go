@@ -91,7 +91,7 @@ func appendTo(l *Log, b []byte, epoch int32) (Appended, error) {
 	if err != nil {
 		return Appended{}, err
 	}
-	return l.Append(b, h, epoch)
+	return l.Append(b, h, AppendOptions{LeaderEpoch: epoch})
 }
 
 func mustAppend(t testing.TB, l *Log, b []byte) Appended {
@@ -127,13 +127,13 @@ func readAll(t testing.TB, l *Log, offset int64, limit ReadLimit) [][]byte {
 	t.Helper()
 	var all [][]byte
 	for {
-		s, err := l.Read(offset, 64<<20, limit, true)
+		s, err := l.Fetch(FetchRequest{Offset: offset, MaxBytes: 64 << 20, Limit: limit, MinOne: true})
 		must(t, err)
 		if s.Size == 0 {
 			s.Release()
 			return all
 		}
-		b := content(t, &s)
+		b := content(t, &s.Slice)
 		if e, err := batch.ReadEntry(b); err != nil || e.BaseOffset != s.Offset || e.Size != s.FirstBatch {
 			t.Fatalf("slice says batch at %d of %d bytes, it is %+v, %v", s.Offset, s.FirstBatch, e, err)
 		}

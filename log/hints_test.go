@@ -127,9 +127,9 @@ func checkHints(t *testing.T, o Options, want map[int64][]byte) {
 		}
 		m.check(l)
 		for offset := int64(0); offset < end; offset += 7 {
-			s, err := l.Read(offset, 1, ToHighWatermark, true)
+			s, err := l.Fetch(FetchRequest{Offset: offset, MaxBytes: 1, Limit: ToHighWatermark, MinOne: true})
 			must(t, err)
-			sameBatches(t, [][]byte{content(t, &s)}, want, offset/3*3, offset/3*3+3)
+			sameBatches(t, [][]byte{content(t, &s.Slice)}, want, offset/3*3, offset/3*3+3)
 			s.Release()
 		}
 		if again && lines.has("level=WARN") {

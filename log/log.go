@@ -143,7 +143,7 @@ func newLog(o Options) *Log {
 const ownHandles = 8
 
 // StartOffset returns the log start offset. In a tiered log, the offsets from there to the first segment are only in
-// the remote store, and Read fails for them.
+// the remote store, and Fetch fails for them.
 func (l *Log) StartOffset() int64 { return l.start.Load() }
 
 // EndOffset returns the log end offset, which the next record gets.

@@ -76,7 +76,7 @@ func TestReadLimits(t *testing.T) {
 		{"stable", high - 1, ToLastStable, false, nil},
 	} {
 		t.Run(tc.name, func(t *testing.T) {
-			s, err := l.Read(tc.offset, 1<<20, tc.limit, true)
+			s, err := l.Fetch(FetchRequest{Offset: tc.offset, MaxBytes: 1 << 20, Limit: tc.limit, MinOne: true})
 			defer s.Release()
 			if !errors.Is(err, tc.err) || (s.Size == 0) != tc.empty {
 				t.Fatalf("got %d bytes, %v", s.Size, err)
@@ -85,7 +85,7 @@ func TestReadLimits(t *testing.T) {
 				return
 			}
 			last := int64(-1)
-			for b := content(t, &s); len(b) > 0; {
+			for b := content(t, &s.Slice); len(b) > 0; {
 				e, err := batch.ReadEntry(b)
 				must(t, err)
 				last, b = e.LastOffset, b[e.Size:]
@@ -102,7 +102,7 @@ func TestReadSizes(t *testing.T) {
 	defer l.Close()
 	fill(t, l, 4)
 	must(t, l.Flush())
-	whole, err := l.Read(0, 1<<20, ToHighWatermark, true)
+	whole, err := l.Fetch(FetchRequest{Offset: 0, MaxBytes: 1 << 20, Limit: ToHighWatermark, MinOne: true})
 	must(t, err)
 	defer whole.Release()
 	for _, tc := range []struct {
@@ -113,7 +113,7 @@ func TestReadSizes(t *testing.T) {
 		{0, false, 0}, {10, false, 10}, {10, true, whole.FirstBatch}, {-5, true, whole.FirstBatch},
 		{whole.FirstBatch + 1, true, whole.FirstBatch + 1}, {1 << 30, false, whole.Size},
 	} {
-		s, err := l.Read(1, tc.max, ToHighWatermark, tc.minOne)
+		s, err := l.Fetch(FetchRequest{Offset: 1, MaxBytes: tc.max, Limit: ToHighWatermark, MinOne: tc.minOne})
 		must(t, err)
 		if s.Size != tc.want || s.Pos != 0 || s.Offset != 0 || s.FirstBatch != whole.FirstBatch {
 			t.Errorf("max %d, minOne %v: %+v, want size %d", tc.max, tc.minOne, s, tc.want)
@@ -138,9 +138,9 @@ func TestSliceOutlivesItsSegment(t *testing.T) {
 			must(t, l.Flush())
 			var slices []Slice
 			for offset := range l.EndOffset() {
-				s, err := l.Read(offset, 1, ToHighWatermark, true)
+				s, err := l.Fetch(FetchRequest{Offset: offset, MaxBytes: 1, Limit: ToHighWatermark, MinOne: true})
 				must(t, err)
-				slices = append(slices, s)
+				slices = append(slices, s.Slice)
 			}
 			must(t, kill(l))
 			for i := range slices {
@@ -282,7 +282,7 @@ func TestDeleteAndRename(t *testing.T) {
 	if _, err := o.FS.Stat("/data/gone"); !errors.Is(err, fs.ErrNotExist) {
 		t.Fatalf("after Delete: %v", err)
 	}
-	if _, err := l.Read(0, 1, ToHighWatermark, true); !errors.Is(err, ErrClosed) {
+	if _, err := l.Fetch(FetchRequest{Offset: 0, MaxBytes: 1, Limit: ToHighWatermark, MinOne: true}); !errors.Is(err, ErrClosed) {
 		t.Fatalf("read after Delete: %v", err)
 	}
 	if _, err := appendTo(l, batchOf(t, 1, 1, 1, batch.Options{}), 0); !errors.Is(err, ErrClosed) {

@@ -140,10 +140,10 @@ func (m *magicLog) check() {
 func (m *magicLog) checkOffsets() {
 	m.t.Helper()
 	for offset := range m.l.EndOffset() {
-		s, err := m.l.Read(offset, 1, ToLogEnd, true)
+		s, err := m.l.Fetch(FetchRequest{Offset: offset, MaxBytes: 1, Limit: ToLogEnd, MinOne: true})
 		must(m.t, err)
 		var r batch.Reader
-		must(m.t, r.Reset(content(m.t, &s), 0))
+		must(m.t, r.Reset(content(m.t, &s.Slice), 0))
 		s.Release()
 		var rec batch.Record
 		first, last := int64(-1), int64(-1)
@@ -223,14 +223,14 @@ func readAllMagics(t *testing.T, l *Log, offset int64) [][]byte {
 	t.Helper()
 	var all [][]byte
 	for {
-		s, err := l.Read(offset, 500, ToLogEnd, true)
+		s, err := l.Fetch(FetchRequest{Offset: offset, MaxBytes: 500, Limit: ToLogEnd, MinOne: true})
 		must(t, err)
 		if s.Size == 0 {
 			s.Release()
 			return all
 		}
 		var entries Entries
-		entries.Reset(&s, 0)
+		entries.Reset(&s.Slice, 0)
 		size := 0
 		for {
 			b, err := entries.Next()
@@ -434,7 +434,7 @@ func TestNewerThan(t *testing.T) {
 		{0, 0, false}, {sizes[0], 0, false}, {sizes[0] + 10, 0, false}, {sizes[0] + 30, 0, false}, {sizes[1], 0, true}, {sizes[1], 1, false},
 		{sizes[2] - 1, 1, false}, {sizes[2], 1, true}, {sizes[2], 2, false},
 	} {
-		s, err := m.l.Read(0, int(tc.size), ToLogEnd, false)
+		s, err := m.l.Fetch(FetchRequest{Offset: 0, MaxBytes: int(tc.size), Limit: ToLogEnd})
 		must(t, err)
 		got, err := s.NewerThan(tc.magic)
 		if got != tc.want || err != nil {
@@ -449,14 +449,14 @@ func TestNewerThan(t *testing.T) {
 func TestEntriesDamage(t *testing.T) {
 	m := newMagicLog(t, 9)
 	m.add(kind{1, batch.None})
-	s, err := m.l.Read(0, 1<<20, ToLogEnd, true)
+	s, err := m.l.Fetch(FetchRequest{Offset: 0, MaxBytes: 1 << 20, Limit: ToLogEnd, MinOne: true})
 	must(t, err)
 	f, err := m.o.FS.Open(filepath.Join(m.o.Dir, fileName(0, logExt)))
 	must(t, err)
 	overwrite(t, f, make([]byte, 20))
 	must(t, f.Close())
 	var e Entries
-	e.Reset(&s, 0)
+	e.Reset(&s.Slice, 0)
 	var damage *CorruptError
 	if _, err := e.Next(); !errors.As(err, &damage) || filepath.Base(damage.File) != fileName(0, logExt) || damage.Pos != 0 {
 		t.Errorf("%v", err)

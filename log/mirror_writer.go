@@ -42,7 +42,7 @@ func (w *MirrorWriter) Append(records []byte) (int, error) {
 	for rest := records; ; {
 		e, err := batch.ReadEntry(rest)
 		if err != nil || e.Size > len(rest) {
-			return w.follower.AppendBacklog(records)
+			return w.follower.Append(records, CopyOptions{Backlog: true})
 		}
 		if e.Magic == 2 {
 			batch.Stamp(rest, e.BaseOffset, w.follower.epoch)
@@ -62,7 +62,7 @@ func (w *MirrorWriter) MoveStart(start int64) (bool, error) { return w.follower.
 
 // BatchAt returns the batch that holds offset or follows it. It returns nil below the log start and at the end.
 func (w *MirrorWriter) BatchAt(offset int64) ([]byte, error) {
-	slice, err := w.log.Read(offset, 0, ToLogEnd, true)
+	slice, err := w.log.Fetch(FetchRequest{Offset: offset, Limit: ToLogEnd, MinOne: true})
 	if err != nil && offset >= w.log.LocalStart() {
 		return nil, err
 	}

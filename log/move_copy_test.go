@@ -66,9 +66,11 @@ func TestMove(t *testing.T) {
 	l.flush.source, l.flush.dirty = newSource(l, told), false
 	m.append()
 	must(t, l.AdvanceStart(7))
-	reading, err := l.Read(l.StartOffset(), 1<<20, ToHighWatermark, true)
+	reading, err := l.Fetch(FetchRequest{
+		Offset: l.StartOffset(), MaxBytes: 1 << 20, Limit: ToHighWatermark, MinOne: true,
+	})
 	must(t, err)
-	before := content(t, &reading)
+	before := content(t, &reading.Slice)
 	mv := l.NewMove(futureDir)
 	sealed := fileName((*l.list.Load())[1].base, logExt)
 	written := time.UnixMilli(1_600_000_000_000)
@@ -88,7 +90,7 @@ func TestMove(t *testing.T) {
 	if l.Dir() != movedDir || l.RecoveryPoint() != l.EndOffset() || l.HighWatermark() != l.EndOffset() {
 		t.Fatalf("in %s, recovery point %d, high watermark %d, end %d", l.Dir(), l.RecoveryPoint(), l.HighWatermark(), l.EndOffset())
 	}
-	if string(content(t, &reading)) != string(before) {
+	if string(content(t, &reading.Slice)) != string(before) {
 		t.Fatal("a slice of the old place changed")
 	}
 	reading.Release()
@@ -292,7 +294,7 @@ func TestMoveIsCancelled(t *testing.T) {
 func TestMoveUnderLoad(t *testing.T) {
 	base := t.TempDir()
 	fsys := vfs.OS()
-	committer := commit.New(fsys, base, nil)
+	committer := commit.New(base, nil)
 	defer committer.Close()
 	o := Options{FS: fsys, Dir: filepath.Join(base, "a"), LogStart: -1, Committer: committer, Config: Config{SegmentBytes: 200_000}}
 	l := mustOpen(t, o)
@@ -314,7 +316,7 @@ func TestMoveUnderLoad(t *testing.T) {
 	})
 	working.Go(func() {
 		for ctx.Err() == nil {
-			s, err := l.Read(0, 1<<20, ToHighWatermark, true)
+			s, err := l.Fetch(FetchRequest{Offset: 0, MaxBytes: 1 << 20, Limit: ToHighWatermark, MinOne: true})
 			if err != nil {
 				t.Error(err)
 				return

@@ -6,19 +6,6 @@ import (
 	"gregor/log/vfs"
 )
 
-// Read returns up to maxBytes of one segment, from the batch that holds offset up to limit. The slice is empty if
-// offset is at or above limit, and an offset outside [StartOffset, EndOffset] is ErrOffsetOutOfRange. The slice may end
-// inside a batch, but with minOne the first batch is whole even if it is larger than maxBytes.
-//
-// The slice ends before a batch whose offset contradicts its neighbours, and reading that batch is a *CorruptError. A
-// maxBytes of math.MaxInt checks only the first batch, and leaves the others to Slice.Headers.
-//
-// A reader that also needs the watermarks or the aborted transactions calls Fetch.
-func (l *Log) Read(offset int64, maxBytes int, limit ReadLimit, minOne bool) (Slice, error) {
-	out, err := l.Fetch(FetchRequest{Offset: offset, MaxBytes: maxBytes, Limit: limit, MinOne: minOne})
-	return out.Slice, err
-}
-
 // changedSince reports whether list has been replaced, so that a failed read may have raced with a truncation or a
 // deletion and should be retried. It takes Log.mu, so readers call it only after a failure.
 func (l *Log) changedSince(list *segments) bool {

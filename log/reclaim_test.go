@@ -20,7 +20,7 @@ func TestMoreSegmentsThanDescriptors(t *testing.T) {
 			opens := []faultfs.Kind{faultfs.Create, faultfs.Open, faultfs.OpenRead, faultfs.List, faultfs.SyncDir}
 			return slices.Contains(opens, op.Kind) && len(disk.OpenFiles()) >= 10
 		}})
-		committer := commit.New(limited, "/", nil)
+		committer := commit.New("/", nil)
 		defer committer.Close()
 		o := options(limited)
 		o.Config = Config{SegmentBytes: 300, FlushMessages: flushMessages}
@@ -41,7 +41,7 @@ func TestSyncWithoutDescriptorsIsRetried(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		limited := faultfs.New(newFS(t))
 		restore := limited.Add(faultfs.Rule{Kind: faultfs.SyncDir, Err: syscall.EMFILE})
-		committer := commit.New(limited, "/", nil)
+		committer := commit.New("/", nil)
 		defer committer.Close()
 		o := options(limited)
 		o.Committer = committer

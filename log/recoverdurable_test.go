@@ -45,7 +45,7 @@ func TestDamageInTheOnlyNewestSegmentCostsOnlyItsOffsets(t *testing.T) {
 				}
 				for i := range int64(batches) {
 					offset, lost := i*end/batches, len(missing) > 0 && missing[0] == i
-					s, err := l.Read(offset, 1, ToLastStable, true)
+					s, err := l.Fetch(FetchRequest{Offset: offset, MaxBytes: 1, Limit: ToLastStable, MinOne: true})
 					if err != nil || lost != (l.FirstMissing(offset) == offset) || !lost && s.Offset != offset {
 						t.Fatalf("batch %d: offset %d gives %d (%v) with %v", damaged, offset, s.Offset, err, l.Losses())
 					}

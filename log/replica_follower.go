@@ -6,6 +6,7 @@ import (
 	"math"
 	"sync/atomic"
 
+	"gregor/internal/invariants"
 	"gregor/log/batch"
 )
 
@@ -148,21 +149,24 @@ func (f *Follower) startOver(offset int64, prepare func(floor int64) error) erro
 // one so wide that the index of a follower's segment cannot span it.
 const wideGap = 1 << 30
 
+// CopyOptions say how the batches of Follower.Append become durable. At most one is set.
+type CopyOptions struct {
+	// Deferred is for a caller that appends to several logs and then calls Log.Commit on each, even after an error. The
+	// batches need not become durable before that.
+	Deferred bool
+	// Backlog is for records that no acknowledgement waits for. The append may wait for the disk.
+	Backlog bool
+}
+
 // Append writes the leader's batches unchanged and returns how many bytes it appended. Offsets may have gaps, and
 // batches may be empty, of any magic and larger than a segment. A partial last batch is ignored. On return the batches
 // are written but not yet durable; see Log.DurableEnd.
 //
 // After an error, the log has exactly the returned bytes, which are whole batches. The errors are batch.ErrCorrupt for
 // a wrong checksum or header, ErrOverlap, ErrNewerEpoch, ErrNotFollower, ErrNoSpace, ErrOffline and ErrClosed.
-func (f *Follower) Append(records []byte) (int, error) { return f.append(records, syncMode{}) }
-
-// AppendDeferred is Append for a caller that appends to several logs and then calls Log.Commit on each, even after an
-// error. The batches need not become durable before that.
-func (f *Follower) AppendDeferred(records []byte) (int, error) {
-	return f.append(records, syncMode{deferred: true})
-}
-
-func (f *Follower) append(records []byte, mode syncMode) (int, error) {
+func (f *Follower) Append(records []byte, o CopyOptions) (int, error) {
+	bulk := o.Backlog && len(records) >= invariants.Threshold("bulk-append", bulkAppendBytes, 1<<10)
+	mode := syncMode{deferred: o.Deferred, bulk: bulk}
 	l := f.log
 	defer l.keepFileLimit()
 	valid, rejected := f.verify(records) // without the lock, since it reads every byte

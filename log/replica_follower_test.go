@@ -29,7 +29,7 @@ func leaders(t testing.TB, epoch int32, bases ...int64) (records []byte) {
 
 func mustFollow(t testing.TB, f *Follower, records []byte) {
 	t.Helper()
-	if n, err := f.Append(records); err != nil || n != len(records) {
+	if n, err := f.Append(records, CopyOptions{}); err != nil || n != len(records) {
 		t.Fatalf("took %d of %d bytes: %v", n, len(records), err)
 	}
 }
@@ -82,7 +82,7 @@ func TestFollowerWritesTheSameFilesAsItsLeader(t *testing.T) {
 		l := mustOpen(t, copied)
 		f := l.Follow(9)
 		for rest := stored(t, leader); len(rest) > 0; {
-			n, err := f.Append(rest[:min(len(rest), r.IntN(6000))])
+			n, err := f.Append(rest[:min(len(rest), r.IntN(6000))], CopyOptions{})
 			must(t, err)
 			rest = rest[n:]
 		}
@@ -160,10 +160,10 @@ func TestFollowerStopsAtABadBatch(t *testing.T) {
 	} {
 		l := mustOpen(t, options(newFS(t)))
 		f, good := l.Follow(1), leaders(t, 1, 0)
-		if n, err := f.Append(slices.Concat(good, c.bad)); n != len(good) || !errors.Is(err, c.want) || l.EndOffset() != 3 {
+		if n, err := f.Append(slices.Concat(good, c.bad), CopyOptions{}); n != len(good) || !errors.Is(err, c.want) || l.EndOffset() != 3 {
 			t.Errorf("%s: took %d bytes to offset %d: %v", name, n, l.EndOffset(), err)
 		}
-		_, err := f.Append(good)
+		_, err := f.Append(good, CopyOptions{})
 		wantErr(t, err, ErrOverlap)
 		l.Abandon()
 	}
@@ -177,7 +177,7 @@ func TestFollowerOnAFullDisk(t *testing.T) {
 		l := mustOpen(t, o)
 		f, records := l.Follow(1), leaders(t, 1, 0, 3, 6, 9, 12)
 		free := seam.Add(faultfs.Rule{Kind: faultfs.Write, Path: path, Err: syscall.ENOSPC, Short: 5})
-		n, err := f.Append(records)
+		n, err := f.Append(records, CopyOptions{})
 		wantErr(t, err, ErrNoSpace)
 		if got := filesOf(t, seam)[fileName(0, logExt)]; got != string(records[:n]) {
 			t.Fatalf("%s: the file has %d bytes, %d were taken", path, len(got), n)
@@ -227,7 +227,7 @@ func TestTruncationNeverPutsOtherRecordsUnderASlice(t *testing.T) {
 		l := mustOpen(t, options(newFS(t)))
 		f := l.Follow(2)
 		mustFollow(t, f, leaders(t, 2, 0, 3, 6))
-		slice, err := l.Read(6, 1<<20, ToLogEnd, true)
+		slice, err := l.Fetch(FetchRequest{Offset: 6, MaxBytes: 1 << 20, Limit: ToLogEnd, MinOne: true})
 		must(t, err)
 		must(t, f.Truncate(cut, noCheckpoints))
 		mustFollow(t, f, leaders(t, 1, cut, cut+3, cut+6))

@@ -185,7 +185,7 @@ func TestARebuildEndsWhenItsLogLeavesTheDirectory(t *testing.T) {
 			must(t, err)
 			defer r.Discard()
 			must(t, leave(l, mem))
-			if _, err := r.Follower.Append(leaders(t, 1, 0)); !errors.Is(err, ErrClosed) {
+			if _, err := r.Follower.Append(leaders(t, 1, 0), CopyOptions{}); !errors.Is(err, ErrClosed) {
 				t.Errorf("appending to the copy: %v, want %v", err, ErrClosed)
 			}
 			if err := r.Install(); err == nil {

@@ -151,7 +151,7 @@ func TestRolesExcludeEachOther(t *testing.T) {
 	must(t, l.Lead(3, NoLimit))
 	fill(t, l, 1) // asks for epoch 0
 	for _, f := range []*Follower{old, replaced} {
-		_, appendErr := f.Append(nil)
+		_, appendErr := f.Append(nil, CopyOptions{})
 		_, startErr := f.MoveStart(1)
 		for _, err := range []error{appendErr, startErr, f.SetHighWatermark(1), f.Truncate(0, nil), f.Truncate(9, nil),
 			f.StartOver(9, nil)} {

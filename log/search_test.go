@@ -20,12 +20,12 @@ func TestReadersOfOneOffsetShareTheLookup(t *testing.T) {
 		}
 	})
 	for offset := l.StartOffset(); offset < l.EndOffset(); offset++ {
-		first, err := l.Read(offset, 1, ToLogEnd, true)
+		first, err := l.Fetch(FetchRequest{Offset: offset, MaxBytes: 1, Limit: ToLogEnd, MinOne: true})
 		must(t, err)
 		reads = 0
-		second, err := l.Read(offset, 1, ToLogEnd, true)
+		second, err := l.Fetch(FetchRequest{Offset: offset, MaxBytes: 1, Limit: ToLogEnd, MinOne: true})
 		must(t, err)
-		if second != first || first.Size == 0 || first.Offset > offset || reads > 0 {
+		if second.Slice != first.Slice || first.Size == 0 || first.Offset > offset || reads > 0 {
 			t.Fatalf("offset %d: read %+v, then %+v with %d reads of the file", offset, first, second, reads)
 		}
 		first.Release()
@@ -39,7 +39,7 @@ func TestSharedLookupHeedsTheLimit(t *testing.T) {
 	fill(t, l, 1)
 	offset, end := l.EndOffset(), l.Size()
 	fill(t, l, 1)
-	slice, err := l.Read(offset, 1, ToLogEnd, true)
+	slice, err := l.Fetch(FetchRequest{Offset: offset, MaxBytes: 1, Limit: ToLogEnd, MinOne: true})
 	must(t, err)
 	defer slice.Release()
 	if at, err := slice.seg.searchForOffset(slice.File, offset, end); err != io.EOF {

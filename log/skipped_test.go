@@ -24,7 +24,7 @@ func TestSkippedOffsetsExpireWithTheNextRecord(t *testing.T) {
 		l := mustOpen(t, o)
 		follow := func(batches []byte) {
 			f := l.Follow(math.MaxInt32)
-			_, err := f.Append(batches)
+			_, err := f.Append(batches, CopyOptions{})
 			must(t, err)
 			must(t, l.Flush())
 			must(t, f.SetHighWatermark(l.EndOffset()))
@@ -92,7 +92,7 @@ func (l gapLog) records(offset int64) []byte {
 
 func (l gapLog) follow(batches []byte) {
 	f := l.Follow(math.MaxInt32)
-	_, err := f.Append(batches)
+	_, err := f.Append(batches, CopyOptions{})
 	must(l.t, err)
 	must(l.t, l.Flush())
 	must(l.t, f.SetHighWatermark(l.EndOffset()))

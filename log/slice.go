@@ -19,7 +19,7 @@ type Slice struct {
 	Pos        int64 // of the first byte in File
 	Size       int   // in bytes; 0: nothing to read
 	Offset     int64 // base offset of the first batch; in magic 0 and 1, the offset of its last message
-	FirstBatch int   // size of the first batch in bytes; above Size if it did not fit and minOne was false
+	FirstBatch int   // size of the first batch in bytes; above Size if it did not fit and MinOne was false
 	Older      bool  // the read limit is in a later segment, so waiting does not lengthen the slice
 
 	handles *HandleCache
@@ -93,8 +93,8 @@ type EntryHeader struct {
 }
 
 // Headers iterates over the entries of the slice without reading their records, and ends after an error. The slice
-// must not have been cut off inside an entry, which Read avoids if maxBytes is math.MaxInt. If the caller stops at
-// an entry, a Read that continues with it needs no search.
+// must not have been cut off inside an entry, which Fetch avoids if MaxBytes is math.MaxInt. If the caller stops at
+// an entry, a Fetch that continues with it needs no search.
 func (s *Slice) Headers() iter.Seq2[EntryHeader, error] {
 	return func(yield func(EntryHeader, error) bool) {
 		if s.Size == 0 {

@@ -24,7 +24,9 @@ func TestHeadersDescribeEveryEntry(t *testing.T) {
 		pos += int64(len(b))
 	}
 	for skip := range len(want) + 1 {
-		slice, err := l.Read(int64(2*skip), math.MaxInt, ToLogEnd, true)
+		slice, err := l.Fetch(FetchRequest{
+			Offset: int64(2 * skip), MaxBytes: math.MaxInt, Limit: ToLogEnd, MinOne: true,
+		})
 		must(t, err)
 		var got []EntryHeader
 		for h, err := range slice.Headers() {
@@ -55,7 +57,7 @@ func TestReadContinuesWhereHeadersStopped(t *testing.T) {
 	})
 	for offset, pos := int64(0), int64(0); offset < l.EndOffset(); {
 		reads.Store(0)
-		slice, err := l.Read(offset, math.MaxInt, ToLogEnd, true)
+		slice, err := l.Fetch(FetchRequest{Offset: offset, MaxBytes: math.MaxInt, Limit: ToLogEnd, MinOne: true})
 		must(t, err)
 		if n := reads.Load(); offset > 0 && n > 0 || slice.Offset != offset || slice.Pos != pos {
 			t.Fatalf("offset %d at position %d: read %+v with %d reads of the file", offset, pos, slice, n)

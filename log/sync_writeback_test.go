@@ -26,7 +26,7 @@ func reach(faults *faultfs.FS, kind faultfs.Kind) (end int64) {
 func TestUnsyncedLogIsPacedOnlyBesideAwaitedSyncs(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		faults := faultfs.New(newFS(t))
-		c := commit.New(faults, "/data", nil)
+		c := commit.New("/data", nil)
 		defer c.Close()
 		o := options(faults)
 		o.Committer = c

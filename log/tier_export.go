@@ -59,7 +59,7 @@ type Export struct {
 
 // Export syncs and opens the rest of a closed segment, beginning with the batch that holds from.
 func (l *Log) Export(from int64) (*Export, error) {
-	slice, err := l.Read(from, math.MaxInt, ToLastStable, true)
+	slice, err := l.Fetch(FetchRequest{Offset: from, MaxBytes: math.MaxInt, Limit: ToLastStable, MinOne: true})
 	if err != nil {
 		return nil, err
 	}
@@ -229,7 +229,7 @@ func (x *Export) describe(list segments) error {
 
 // BatchCRC returns the stored checksum of the batch that holds a local offset.
 func (l *Log) BatchCRC(offset int64) (uint32, error) {
-	slice, err := l.Read(offset, 1, ToLogEnd, true)
+	slice, err := l.Fetch(FetchRequest{Offset: offset, MaxBytes: 1, Limit: ToLogEnd, MinOne: true})
 	defer slice.Release()
 	if err != nil || slice.Size == 0 {
 		return 0, err

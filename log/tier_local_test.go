@@ -91,7 +91,7 @@ func wantRemoteHistory(t *testing.T, l *Log) {
 	if err != nil || len(aborted) != 1 || aborted[0].FirstOffset != tieredStart {
 		t.Fatalf("with the local start %d, aborted are %+v: %v", l.LocalStart(), aborted, err)
 	}
-	if _, err := l.Read(l.LocalStart()-1, 100, ToLogEnd, true); !errors.Is(err, ErrOffsetOutOfRange) {
+	if _, err := l.Fetch(FetchRequest{Offset: l.LocalStart() - 1, MaxBytes: 100, Limit: ToLogEnd, MinOne: true}); !errors.Is(err, ErrOffsetOutOfRange) {
 		t.Fatalf("reading below the local start: %v", err)
 	}
 	if got := len(readAll(t, l, l.LocalStart(), ToLogEnd)); int64(got) != tieredEnd-l.LocalStart() {

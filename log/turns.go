@@ -1,7 +1,6 @@
 package log
 
 import (
-	"gregor/internal/invariants"
 	"gregor/log/diskroom"
 	"gregor/log/diskturn"
 	"gregor/log/vfs"
@@ -23,25 +22,21 @@ func diskOf(committer any) *diskturn.Disk {
 	return nil
 }
 
-// ReadInTurn is Read for a reader that no acknowledgement waits for. Records that are not in the page cache are read
-// when the disk has time for them, so the caller must hold no lock that appends need.
-func (l *Log) ReadInTurn(r diskturn.Reader, offset int64, maxBytes int, limit ReadLimit, minOne bool) (Slice, error) {
-	out, err := l.FetchInTurn(r, FetchRequest{Offset: offset, MaxBytes: maxBytes, Limit: limit, MinOne: minOne})
-	return out.Slice, err
-}
-
-// FetchInTurn is Fetch for the reader of ReadInTurn.
-func (l *Log) FetchInTurn(reader diskturn.Reader, r FetchRequest) (Fetched, error) {
-	turns := readTurns{Reader: reader, disk: l.Disk(), minOne: r.MinOne}
+// turnsOf decides how a read shares the disk.
+func (l *Log) turnsOf(r *FetchRequest) readTurns {
+	if !r.InTurn {
+		return readTurns{}
+	}
+	turns := readTurns{Reader: r.Reader, disk: l.Disk(), minOne: r.MinOne}
 	// Records that only the commit log has made durable were written moments ago.
 	recent := r.Offset >= l.synced.Load() && l.cfg.Load().FlushMessages == 1
 	if recent || turns.loadsFirst() && !turns.disk.Contended() {
 		turns.disk = nil
 	}
-	if turns.disk.Limits(reader.Work) {
-		l.noteBacklog(reader.Work, r.Offset)
+	if turns.disk.Limits(r.Reader.Work) {
+		l.noteBacklog(r.Reader.Work, r.Offset)
 	}
-	return l.fetch(turns, r)
+	return turns
 }
 
 // noteBacklog tells the disk how much of the log is left for work that has reached an offset.
@@ -110,11 +105,6 @@ func (t readTurns) load(file vfs.File, first entryPosition, end int64, maxBytes 
 		return first.pos + loaded
 	}
 	return end
-}
-
-// AppendBacklog is Append for records that no acknowledgement waits for. It may wait for the disk.
-func (f *Follower) AppendBacklog(records []byte) (int, error) {
-	return f.append(records, syncMode{bulk: len(records) >= invariants.Threshold("bulk-append", bulkAppendBytes, 1<<10)})
 }
 
 // writeBackInTurn sends the last size bytes of the log to the disk, which leaves little for their sync to do. On a slow

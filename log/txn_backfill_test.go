@@ -286,7 +286,7 @@ func TestRetriesAtReplicaOfCompactedLog(t *testing.T) {
 		if h.ProducerID >= 0 && (h.Count > 0 || h.BaseOffset < r.at[3]) {
 			t.Errorf("compaction left the batch at %d with %d records", h.BaseOffset, h.Count)
 		}
-		_, err = follower.Append(b)
+		_, err = follower.Append(b, CopyOptions{})
 		must(t, err)
 	}
 	must(t, replica.Lead(1, 0))

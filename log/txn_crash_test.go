@@ -154,12 +154,14 @@ func (m *crashModel) consume(l *Log, h *txnHistory) {
 	}
 	offset := l.StartOffset() + m.rng.Int64N(l.LastStable()-l.StartOffset()+1)
 	for offset < l.LastStable() {
-		s, err := l.Read(offset, 1+m.rng.IntN(1500), ToLastStable, true)
+		s, err := l.Fetch(FetchRequest{
+			Offset: offset, MaxBytes: 1 + m.rng.IntN(1500), Limit: ToLastStable, MinOne: true,
+		})
 		must(m.t, err)
-		aborted, err := l.AbortedFor(offset, &s)
+		aborted, err := l.AbortedFor(offset, &s.Slice)
 		must(m.t, err)
 		slices.SortFunc(aborted, func(a, b AbortedTxn) int { return int(a.FirstOffset - b.FirstOffset) })
-		b := content(m.t, &s)
+		b := content(m.t, &s.Slice)
 		s.Release()
 		skipped := make(map[int64]bool) // producers
 		for len(b) >= batch.HeaderSize {

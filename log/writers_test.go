@@ -82,7 +82,7 @@ func newCrowd(t *testing.T, logs int, cfg Config) *crowd {
 	c := &crowd{disk: newFS(t)}
 	c.faults = faultfs.New(c.disk)
 	c.checked = &closeCheckFS{FS: c.faults}
-	c.committer = commit.New(c.checked, "/", nil)
+	c.committer = commit.New("/", nil)
 	t.Cleanup(c.committer.Close)
 	o := options(c.checked)
 	o.Config, o.Committer, o.Handles = cfg, c.committer, NewHandleCache(c.checked, 0)
@@ -271,9 +271,9 @@ func TestSlicesOutliveEviction(t *testing.T) {
 		for _, l := range c.logs {
 			fill(t, l, 1)
 			if !l.ShortOfFiles() {
-				s, err := l.Read(0, 1<<20, ToLogEnd, true)
+				s, err := l.Fetch(FetchRequest{Offset: 0, MaxBytes: 1 << 20, Limit: ToLogEnd, MinOne: true})
 				must(t, err)
-				held = append(held, s)
+				held = append(held, s.Slice)
 			}
 		}
 		if len(held) < crowdReaders || len(held) > crowdReaders+crowdWriters {

@@ -30,7 +30,7 @@ func TestOnlyBrokersExceedTheLimitsOfAnAddress(t *testing.T) {
 			r := new(recognizer)
 			cfg.Handler, cfg.Limits.Exempt = r, "INTERNAL"
 			s, _ := running(t, cfg)
-			internal, err := s.Listen("INTERNAL", "127.0.0.1:0")
+			internal, err := s.Listen("INTERNAL", "127.0.0.1:0", nil)
 			if err != nil {
 				t.Fatal(err)
 			}
@@ -55,7 +55,7 @@ func TestSilentConnectionOnTrialIsClosed(t *testing.T) {
 	r.nodeAddress.Store(true)
 	s := prepared(t, Config{Handler: r, Limits: Limits{MaxConnsPerIP: -1}}, stallWindow)
 	s.trialTimeout = time.Millisecond
-	addr, err := s.Listen("INTERNAL", "127.0.0.1:0")
+	addr, err := s.Listen("INTERNAL", "127.0.0.1:0", nil)
 	if err != nil {
 		t.Fatal(err)
 	}

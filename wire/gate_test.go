@@ -29,7 +29,7 @@ func gated(t *testing.T, cfg Config, hold time.Duration) (*Server, string) {
 		return reply
 	})
 	s := prepared(t, cfg, patience)
-	addr, err := s.Listen("PLAINTEXT", "127.0.0.1:0")
+	addr, err := s.Listen("PLAINTEXT", "127.0.0.1:0", nil)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -79,7 +79,7 @@ func TestRequestsDoNotWaitLongForServe(t *testing.T) {
 func TestRestrictLeavesOnlyConnectionsWithPriority(t *testing.T) {
 	s, addr := gated(t, Config{}, patience)
 	s.Serve()
-	forClients, err := s.Listen("CLIENTS", "127.0.0.1:0")
+	forClients, err := s.Listen("CLIENTS", "127.0.0.1:0", nil)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -183,7 +183,7 @@ func TestPriorityIsNeverIdle(t *testing.T) {
 
 func TestExemptListenerDoesNotWaitForAPlace(t *testing.T) {
 	s, addr := running(t, Config{Handler: handlerFunc(echo), Limits: Limits{MaxConns: 1, Exempt: "INTERNAL"}})
-	internal, err := s.Listen("INTERNAL", "127.0.0.1:0")
+	internal, err := s.Listen("INTERNAL", "127.0.0.1:0", nil)
 	if err != nil {
 		t.Fatal(err)
 	}

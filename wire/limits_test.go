@@ -39,7 +39,7 @@ func TestListenersChange(t *testing.T) {
 	s, addr := running(t, Config{Handler: handlerFunc(echo)})
 	first := dial(t, addr)
 	first.alive(1)
-	other, err := s.Listen("OTHER", "127.0.0.1:0")
+	other, err := s.Listen("OTHER", "127.0.0.1:0", nil)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -49,7 +49,7 @@ func TestListenersChange(t *testing.T) {
 	s.Unlisten(other) // is not there any more
 	second.closed()
 	first.alive(2)
-	again, err := s.Listen("OTHER", other.String())
+	again, err := s.Listen("OTHER", other.String(), nil)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -60,7 +60,7 @@ func TestListenersChange(t *testing.T) {
 func TestLimitsOfListener(t *testing.T) {
 	log := newLines()
 	s, addr := running(t, Config{Logger: log.logger(), Handler: handlerFunc(echo), Limits: Limits{MaxConns: 3, PerListener: map[string]int{"PLAINTEXT": 1}}})
-	other, err := s.Listen("OTHER", "127.0.0.1:0")
+	other, err := s.Listen("OTHER", "127.0.0.1:0", nil)
 	if err != nil {
 		t.Fatal(err)
 	}

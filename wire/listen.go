@@ -29,15 +29,12 @@ func (e *ListenError) Error() string {
 func (e *ListenError) Unwrap() error { return e.Err }
 
 // Listen binds the named listener to a TCP address and returns the address that was bound; port 0 picks a free one.
-// Nothing is accepted before Serve; after it at once. The error is a *ListenError, which names the address, the cause and the fix. TCP keepalive and
-// no-delay are on for accepted connections, as Go has them.
-func (s *Server) Listen(name, addr string) (net.Addr, error) {
-	return s.ListenProtected(name, addr, nil)
-}
-
-// ListenProtected is Listen with TLS, a login or both. The protection belongs to the socket from before its first
-// connection until it is closed, and must not be modified. Nil is no protection.
-func (s *Server) ListenProtected(name, addr string, protection *Protection) (net.Addr, error) {
+// Nothing is accepted before Serve; after it at once. The error is a *ListenError, which names the address, the cause
+// and the fix. TCP keepalive and no-delay are on for accepted connections, as Go has them.
+//
+// The protection is TLS, a login or both, or nil for none. It belongs to the socket from before its first connection
+// until it is closed, and must not be modified.
+func (s *Server) Listen(name, addr string, protection *Protection) (net.Addr, error) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	if s.stopping.Load() {

@@ -52,7 +52,7 @@ func stalling(t testing.TB, cfg Config, stall time.Duration) (*Server, string) {
 	t.Helper()
 	s := prepared(t, cfg, stall)
 	s.plain = strings.HasPrefix(t.Name(), "TestWithoutRawSide")
-	addr, err := s.Listen("PLAINTEXT", "127.0.0.1:0")
+	addr, err := s.Listen("PLAINTEXT", "127.0.0.1:0", nil)
 	if err != nil {
 		t.Fatal(err)
 	}

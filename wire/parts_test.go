@@ -204,7 +204,7 @@ func TestListenErrors(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		_, err = s.Listen("PLAINTEXT", tc.addr)
+		_, err = s.Listen("PLAINTEXT", tc.addr, nil)
 		var le *ListenError
 		if !errors.As(err, &le) || le.Addr != tc.addr || !strings.Contains(err.Error(), tc.want) || !strings.Contains(err.Error(), tc.addr) {
 			t.Errorf("%s: %v does not name the address and %q", tc.addr, err, tc.want)

@@ -43,7 +43,7 @@ func tlsPair(t testing.TB) (server, client *tls.Config) {
 // protect starts a prepared server with one protected listener.
 func protect(t testing.TB, s *Server, p *Protection) string {
 	t.Helper()
-	addr, err := s.ListenProtected("SECURE", "127.0.0.1:0", p)
+	addr, err := s.Listen("SECURE", "127.0.0.1:0", p)
 	if err != nil {
 		t.Fatal(err)
 	}

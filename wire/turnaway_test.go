@@ -18,7 +18,7 @@ func TestTurnAway(t *testing.T) {
 		return echo(ctx, req)
 	})}, patience)
 	defer close(release)
-	bound, err := s.Listen("PLAINTEXT", "127.0.0.1:0")
+	bound, err := s.Listen("PLAINTEXT", "127.0.0.1:0", nil)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -48,7 +48,7 @@ func TestHandlerTurnsItsClientAway(t *testing.T) {
 		req.Conn.TurnAway(errors.New("not ready"))
 		return Reply{Close: "not ready"}
 	})}, patience)
-	addr, err := s.Listen("PLAINTEXT", "127.0.0.1:0")
+	addr, err := s.Listen("PLAINTEXT", "127.0.0.1:0", nil)
 	if err != nil {
 		t.Fatal(err)
 	}

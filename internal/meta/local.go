@@ -23,7 +23,6 @@ import (
 type Local struct {
 	path string
 	db   *bbolt.DB
-	syncSwitch
 
 	now func() time.Time
 
@@ -41,8 +40,11 @@ type Local struct {
 
 var _ Tree = (*Local)(nil)
 
-// syncSwitch keeps the embedded field out of the public API.
-type syncSwitch = boltfile.SyncSwitch
+// StopSyncing turns off all syncs, for a tree with temporary data. No other call may be running.
+func (l *Local) StopSyncing() {
+	l.db.NoSync = true
+	l.db.NoGrowSync = true
+}
 
 // node is what is kept of one node.
 type node struct {

@@ -42,7 +42,6 @@ func OpenLocal(path string) (*Local, error) {
 	if err := l.resume(checked); err != nil {
 		return nil, openError(path, errors.Join(err, l.db.Close()))
 	}
-	l.syncSwitch = boltfile.NewSyncSwitch(l.db)
 	_ = reserve(path) // see there: the tree works without
 	return l, nil
 }

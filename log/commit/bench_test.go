@@ -11,7 +11,7 @@ import (
 
 // BenchmarkDirty is what an append pays.
 func BenchmarkDirty(b *testing.B) {
-	c := New(nil, "d", nil)
+	c := New("d", nil)
 	defer c.Close()
 	s := &fakeSource{files: []Syncer{&fakeFile{}}}
 	b.ReportAllocs()
@@ -35,7 +35,7 @@ func BenchmarkRound(b *testing.B) {
 		b.Run(fmt.Sprintf("files=%d", n), func(b *testing.B) {
 			dir := b.TempDir()
 			fsys := vfs.OS()
-			c := New(fsys, dir, nil)
+			c := New(dir, nil)
 			defer c.Close()
 			all := make([]*fileSource, n)
 			for i := range all {

@@ -28,9 +28,8 @@ func (s *sharingSource) BeginSync() (Target, bool) {
 func (s *sharingSource) EndSync(Target, error) { s.call() }
 
 func TestSourcesAreCalledOneAtATime(t *testing.T) {
-	c := New(nil, "d", nil)
+	c := New("d", nil)
 	defer c.Close()
-	c.DisableSyncAll()
 	var inside, crossed atomic.Int32
 	for i := range int64(200) {
 		c.Dirty(&sharingSource{bytes: i % 2 * largeBytes, inside: &inside, crossed: &crossed})

@@ -2,18 +2,10 @@ package commit
 
 import (
 	"context"
-	"errors"
 	"log/slog"
 	"slices"
 	"sync"
-	"sync/atomic"
-
-	"gregor/log/vfs"
 )
-
-// ErrClosed is never returned, since Close syncs everything that a Flush can wait for. It remains for callers that test
-// for it.
-var ErrClosed = errors.New("committer is closed")
 
 // Committer syncs the sources of one file system. All methods may be called concurrently.
 type Committer struct {
@@ -36,8 +28,6 @@ type Committer struct {
 		closed  bool
 	}
 
-	filesOnly atomic.Bool // set by DisableSyncAll
-
 	pacer Pacer
 	stats counters
 }
@@ -53,7 +43,7 @@ type flushCall struct {
 }
 
 // New starts a committer for the file system that holds dir. A nil log discards.
-func New(_ vfs.FS, dir string, log *slog.Logger) *Committer {
+func New(dir string, log *slog.Logger) *Committer {
 	if log == nil {
 		log = slog.New(slog.DiscardHandler)
 	}
@@ -65,9 +55,6 @@ func New(_ vfs.FS, dir string, log *slog.Logger) *Committer {
 	c.running.Go(c.run)
 	return c
 }
-
-// DisableSyncAll reports whether this was the first call. It has no other effect, since each file is synced by itself.
-func (c *Committer) DisableSyncAll() bool { return !c.filesOnly.Swap(true) }
 
 // Dirty says that s has unsynced bytes. It does not block, allocate (but for growing to a new number of sources) or call
 // back, so it may be called with the source's lock held. After Close it does nothing: sources are closed first.

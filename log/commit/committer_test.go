@@ -89,7 +89,7 @@ func flush(t *testing.T, c *Committer) {
 }
 
 func TestOneRoundSyncsEachFileOnce(t *testing.T) {
-	c := New(nil, "d", nil)
+	c := New("d", nil)
 	defer c.Close()
 	all := sources(1000, func(int) *fakeFile { return &fakeFile{} })
 	markTogether(c, all)
@@ -128,7 +128,7 @@ func (g *gateSource) EndSync(Target, error) { panic("nothing was begun") }
 
 func TestLaterWritesShareTheNextSync(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		c := New(nil, "d", nil)
+		c := New("d", nil)
 		defer c.Close()
 		s := &fakeSource{files: []Syncer{&fakeFile{took: time.Second}}}
 		s.write(c)
@@ -148,7 +148,7 @@ func TestLaterWritesShareTheNextSync(t *testing.T) {
 }
 
 func TestFileErrorReachesItsSourceOnly(t *testing.T) {
-	c := New(nil, "d", nil)
+	c := New("d", nil)
 	defer c.Close()
 	all := sources(40, func(i int) *fakeFile {
 		f := &fakeFile{}
@@ -174,7 +174,7 @@ func TestFileErrorReachesItsSourceOnly(t *testing.T) {
 
 func TestParallelFileSyncsAreBounded(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		c := New(nil, "d", nil)
+		c := New("d", nil)
 		defer c.Close()
 		var running, most atomic.Int32
 		all := sources(100, func(int) *fakeFile { return &fakeFile{took: time.Millisecond, running: &running, most: &most} })
@@ -188,7 +188,7 @@ func TestParallelFileSyncsAreBounded(t *testing.T) {
 
 func TestFlush(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		c := New(nil, "d", nil)
+		c := New("d", nil)
 		flush(t, c) // nothing dirty
 		f := &fakeFile{took: time.Hour}
 		s := &fakeSource{files: []Syncer{f}}
@@ -218,7 +218,7 @@ func TestFlush(t *testing.T) {
 }
 
 func TestConcurrentUse(t *testing.T) {
-	c := New(nil, "d", nil)
+	c := New("d", nil)
 	all := sources(8, func(int) *fakeFile { return &fakeFile{} })
 	var wg sync.WaitGroup
 	for _, s := range all {
@@ -246,7 +246,7 @@ func TestConcurrentUse(t *testing.T) {
 }
 
 func TestDirtyDoesNotAllocate(t *testing.T) {
-	c := New(nil, "d", nil)
+	c := New("d", nil)
 	defer c.Close()
 	s := &fakeSource{files: []Syncer{&fakeFile{}}}
 	gate := &gateSource{entered: make(chan struct{}), open: make(chan struct{})}

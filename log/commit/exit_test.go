@@ -28,7 +28,7 @@ func wantDurableAfter(t *testing.T, d time.Duration, s *fakeSource, want int64) 
 
 func TestBusySourcesStayInOneRound(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		c := New(nil, "d", nil)
+		c := New("d", nil)
 		defer c.Close()
 		all := busyRound(c, 2*time.Millisecond, 3*time.Millisecond, 4*time.Millisecond)
 		wantDurableAfter(t, 2*time.Millisecond, all[0], 1) // the result does not wait for the others
@@ -43,7 +43,7 @@ func TestSlowSourceIsLeftBehindByItsRound(t *testing.T) {
 	waits := map[time.Duration]time.Duration{time.Millisecond: patience * time.Millisecond, time.Second: maxExitWait}
 	for took, wait := range waits {
 		synctest.Test(t, func(t *testing.T) {
-			c := New(nil, "d", nil)
+			c := New("d", nil)
 			all := busyRound(c, took, time.Minute, time.Hour)
 			wantDurableAfter(t, took+wait+took, all[0], 2)
 			wantDurableAfter(t, 2*time.Minute, all[1], 2)

@@ -15,7 +15,7 @@ func TestSlowSyncsDoNotHoldUpOthers(t *testing.T) {
 	for name, tc := range cases {
 		t.Run(name, func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
-				c := New(nil, "d", nil)
+				c := New("d", nil)
 				defer c.Close()
 				slow := sources(tc.slow, func(int) *fakeFile { return &fakeFile{took: time.Second} })
 				for _, s := range slow {
@@ -44,7 +44,7 @@ func TestSlowSyncsDoNotHoldUpOthers(t *testing.T) {
 
 func TestPacer(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		c := New(nil, "d", nil)
+		c := New("d", nil)
 		defer c.Close()
 		p := c.Pacer()
 		before := p.Contended()

@@ -2,7 +2,7 @@ package diskturn
 
 import "time"
 
-// Reader says on whose behalf log.Log.ReadInTurn reads.
+// Reader says on whose behalf a log is read; see log.FetchRequest.InTurn.
 type Reader struct {
 	Work Work
 	// Deadline is set for records that leave by sendfile. They are loaded before the read returns, and the slice ends

@@ -62,7 +62,7 @@ func servedOffsets(t *testing.T, o SetOptions) (offsets string) {
 		return "offline"
 	}
 	for next := p.Log().StartOffset(); next < p.Log().EndOffset(); {
-		slice, err := p.Log().Read(next, 1, log.ToLogEnd, true)
+		slice, err := p.Log().Fetch(log.FetchRequest{Offset: next, MaxBytes: 1, Limit: log.ToLogEnd, MinOne: true})
 		must(t, err)
 		if slice.FirstBatch > batch.HeaderSize {
 			offsets += fmt.Sprint(slice.Offset)
@@ -136,7 +136,9 @@ func TestUnreadableSegmentIsNamedOnce(t *testing.T) {
 		s := mustOpenSet(t, o)
 		shell(t, during)
 		for range 2 {
-			_, err := s.Partitions()[0].Log().Read(1, 1, log.ToLogEnd, true)
+			_, err := s.Partitions()[0].Log().Fetch(log.FetchRequest{
+				Offset: 1, MaxBytes: 1, Limit: log.ToLogEnd, MinOne: true,
+			})
 			if err == nil || strings.Count(warnings.String(), "segment cannot be read") != 1 {
 				t.Errorf("%s%s: error %v\n%s", before, during, err, warnings)
 			}

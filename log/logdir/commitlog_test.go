@@ -9,6 +9,7 @@ import (
 	"testing"
 	"testing/synctest"
 
+	"gregor/log"
 	"gregor/log/batch"
 	"gregor/log/vfs/crashfs"
 	"gregor/log/vfs/faultfs"
@@ -38,7 +39,7 @@ func appendDeferred(t *testing.T, p *Partition, size int) {
 	must(t, err)
 	h, err := batch.ReadHeader(b)
 	must(t, err)
-	_, err = p.Log().AppendDeferred(b, h, 0)
+	_, err = p.Log().Append(b, h, log.AppendOptions{Deferred: true})
 	must(t, err)
 }
 

@@ -291,7 +291,7 @@ func TestWrongOffsetOfTheLastIndexedBatch(t *testing.T) {
 			header, err := batch.ReadHeader(b)
 			h.must(err)
 			last = int(h.plain.log.Size())
-			_, err = h.plain.log.Append(b, header, h.plain.epoch)
+			_, err = h.plain.log.Append(b, header, log.AppendOptions{LeaderEpoch: h.plain.epoch})
 			h.must(err)
 		}
 		h.must(h.set.Close())
@@ -320,7 +320,7 @@ func TestWrongOffsetAmongGaps(t *testing.T) {
 		for i, offset := range []int64{2, 6, 7, 12} {
 			r.kept[i].offset = offset
 			batch.Stamp(r.kept[i].bytes, offset, r.epoch)
-			_, err := f.Append(r.kept[i].bytes)
+			_, err := f.Append(r.kept[i].bytes, log.CopyOptions{})
 			h.must(err)
 		}
 		h.settle()

@@ -256,7 +256,7 @@ func (d *Dir) share(found *commitlog.Contents) {
 		d.handles = d.ownHandle
 	}
 	if d.committer == nil {
-		d.ownCommit = commit.New(d.opts.FS, d.opts.Dir, d.opts.Logger)
+		d.ownCommit = commit.New(d.opts.Dir, d.opts.Logger)
 		d.committer = d.ownCommit
 	}
 	d.openCommitLog(found)

@@ -79,7 +79,7 @@ func (f *follower) next(n int64) (records []byte) {
 
 // commit appends n batches and makes them durable and committed.
 func (f *follower) commit(n int64) {
-	_, err := f.Append(f.next(n))
+	_, err := f.Append(f.next(n), log.CopyOptions{})
 	must(f.t, errors.Join(err, f.log.Flush(), f.SetHighWatermark(f.log.EndOffset())))
 }
 
@@ -98,7 +98,7 @@ func (f *follower) verify(disk *crashfs.FS, end int64) {
 		f.t.Fatalf("the log ends at %d and misses %d records; %d were reported", l.EndOffset(), p.MissingRecords(), end)
 	}
 	for offset := l.StartOffset(); offset < l.EndOffset(); offset++ {
-		slice, err := l.Read(offset, 0, log.ToLogEnd, true)
+		slice, err := l.Fetch(log.FetchRequest{Offset: offset, Limit: log.ToLogEnd, MinOne: true})
 		must(f.t, err)
 		b := make([]byte, slice.Size)
 		_, _ = slice.File.ReadAt(b, slice.Pos) // a failure shows below
@@ -176,7 +176,7 @@ func (f *follower) step(r *rand.Rand) (kept int64) {
 		kept = 0
 		clear(f.batches)
 	case 3:
-		_, err := f.Append(f.next(1 + r.Int64N(6)))
+		_, err := f.Append(f.next(1+r.Int64N(6)), log.CopyOptions{})
 		must(f.t, err)
 		f.kill()
 	case 4:
@@ -235,7 +235,7 @@ func TestOffsetsOfTheLeaderAreCheckpointedWithoutAWrite(t *testing.T) {
 		disk := crashfs.New()
 		f := startFollower(t, disk, false)
 		defer f.set.Abandon()
-		_, err := f.Append(f.next(3))
+		_, err := f.Append(f.next(3), log.CopyOptions{})
 		must(t, err)
 		<-time.After(2 * DefaultCheckpointInterval)
 		must(t, f.SetHighWatermark(2))

@@ -74,7 +74,7 @@ func (s *Set) openLate(i int, path string) (err error) {
 		return err
 	}
 	d.device, _ = s.deviceOf(path)
-	committer = commit.New(s.opts.FS, path, s.opts.Logger)
+	committer = commit.New(path, s.opts.Logger)
 	d.opts.Handles, d.opts.Committer, d.siblings = s.handles, committer, append(s.live(), d)
 	if err := d.openLogs(); err != nil {
 		return err

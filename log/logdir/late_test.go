@@ -87,7 +87,7 @@ func failLazySync(t *testing.T, fsys *faultfs.FS) (f *follower, heal func()) {
 	f.commit(1)
 	f.log.SetConfig(log.Config{FlushMessages: 1000})
 	heal = fsys.Add(faultfs.Rule{Kind: faultfs.Sync, Err: syscall.ENOSPC})
-	_, err := f.Append(f.next(1))
+	_, err := f.Append(f.next(1), log.CopyOptions{})
 	must(t, err)
 	wantIs(t, f.log.Flush(), log.ErrOffline)
 	return f, heal

@@ -170,7 +170,7 @@ func TestLostMarkerShowsNoAbortedRecords(t *testing.T) {
 	b := batch.AppendEmpty(nil, &batch.Header{Magic: 2, Attributes: batch.AttrTransactional, ProducerID: 1})
 	h, err := batch.ReadHeader(b)
 	must(t, err)
-	_, err = l.Append(b, h, 0)
+	_, err = l.Append(b, h, log.AppendOptions{})
 	must(t, err)
 	for range 2 {
 		_, err = l.AppendMarker(producer.Marker{ProducerID: 1}, 0)
@@ -235,7 +235,7 @@ func TestSegmentsComeBackWithTheirAbortedTransactions(t *testing.T) {
 	b := batch.AppendEmpty(nil, &batch.Header{Magic: 2, Attributes: batch.AttrTransactional, ProducerID: 1})
 	h, err := batch.ReadHeader(b)
 	must(t, err)
-	_, err = l.Append(b, h, 0)
+	_, err = l.Append(b, h, log.AppendOptions{})
 	must(t, err)
 	for range 2 {
 		_, err = l.AppendMarker(producer.Marker{ProducerID: 1}, 0)

@@ -113,7 +113,9 @@ func (p *promise) match(l *log.Log) (found []*stored, err error) {
 // eachBatch calls visit with the batches from an offset on. The bytes are valid during the call.
 func eachBatch(l *log.Log, offset int64, visit func(batch.Header, []byte) error) error {
 	for offset < l.EndOffset() {
-		slice, err := l.Read(offset, math.MaxInt, log.ToLogEnd, true)
+		slice, err := l.Fetch(log.FetchRequest{
+			Offset: offset, MaxBytes: math.MaxInt, Limit: log.ToLogEnd, MinOne: true,
+		})
 		if err != nil || slice.Size == 0 {
 			return err
 		}

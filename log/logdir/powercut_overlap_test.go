@@ -176,7 +176,7 @@ func TestPowerCutWhileAResponseFillsSeveralFrames(t *testing.T) {
 		h.appendStep("replicate", func() {
 			h.write(r, func() error {
 				return h.asFollower(r, func(f *log.Follower) error {
-					_, err := f.Append(records)
+					_, err := f.Append(records, log.CopyOptions{})
 					return err
 				})
 			}, batches...)

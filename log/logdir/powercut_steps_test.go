@@ -73,11 +73,7 @@ func (h *history) produce(r *replica, size int, o batch.Options) {
 	h.write(r, func() error {
 		b := slices.Clone(s.bytes)
 		defer clear(b) // a broker reuses the buffer
-		write := r.log.Append
-		if h.deferring {
-			write = r.log.AppendDeferred
-		}
-		_, err := write(b, header, r.epoch)
+		_, err := r.log.Append(b, header, log.AppendOptions{LeaderEpoch: r.epoch, Deferred: h.deferring})
 		return err
 	}, s)
 }
@@ -200,7 +196,7 @@ func (h *history) replicate(r *replica, n int64) {
 		h.write(r, func() error {
 			return h.asFollower(r, func(f *log.Follower) error {
 				defer clear(records)
-				_, err := f.Append(records)
+				_, err := f.Append(records, log.CopyOptions{})
 				return err
 			})
 		}, batches...)
@@ -310,7 +306,7 @@ func (h *history) rebuild(r *replica) {
 				return err
 			}
 			defer fresh.Discard()
-			_, err = fresh.Follower.Append(records)
+			_, err = fresh.Follower.Append(records, log.CopyOptions{})
 			if err := errors.Join(err, h.set.Checkpoint(), fresh.Install(), h.set.Checkpoint()); err != nil {
 				return err
 			}
@@ -459,7 +455,7 @@ func (h *history) copyBacklog(r *replica) {
 		b := h.build(r, r.log.EndOffset(), large*2/3, batch.Options{})
 		h.write(r, func() error {
 			return h.asFollower(r, func(f *log.Follower) error {
-				_, err := f.AppendBacklog(b.bytes)
+				_, err := f.Append(b.bytes, log.CopyOptions{Backlog: true})
 				return err
 			})
 		}, b)

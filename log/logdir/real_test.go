@@ -40,7 +40,7 @@ func appendAt(t testing.TB, l *log.Log, timestamp int64, value string) log.Appen
 	if err != nil {
 		t.Fatal(err)
 	}
-	a, err := l.Append(b, h, 0)
+	a, err := l.Append(b, h, log.AppendOptions{})
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -36,7 +36,7 @@ func (f *follower) rebuild() error {
 	}
 	defer r.Discard()
 	for offset := range f.log.EndOffset() {
-		if _, err := r.Follower.Append(f.batches[offset]); err != nil {
+		if _, err := r.Follower.Append(f.batches[offset], log.CopyOptions{}); err != nil {
 			return err
 		}
 	}
@@ -61,7 +61,7 @@ func TestLogGoesOnAfterAFullDisk(t *testing.T) {
 	}{
 		"append": {func(f *follower) error {
 			f.epoch++
-			_, err := f.Append(f.next(4))
+			_, err := f.Append(f.next(4), log.CopyOptions{})
 			return errors.Join(err, f.log.Flush())
 		}, 8},
 		"truncate in a segment": {func(f *follower) error { return f.set.Truncate(followed(), f.Follower, 4) }, 4},
@@ -114,12 +114,14 @@ func TestRecordsWhoseSyncFailedAreRemoved(t *testing.T) {
 		defer f.set.Abandon()
 		f.commit(1)
 		makeRoom := fsys.Add(faultfs.Rule{Kind: faultfs.Sync, Err: syscall.ENOSPC})
-		_, err := f.Append(f.next(1))
+		_, err := f.Append(f.next(1), log.CopyOptions{})
 		must(t, err)
 		wantIs(t, f.log.Flush(), log.ErrOffline)
 
 		awaitReopen()
-		slice, err := f.partition().Log().Read(0, 1, log.ToHighWatermark, true)
+		slice, err := f.partition().Log().Fetch(log.FetchRequest{
+			Offset: 0, MaxBytes: 1, Limit: log.ToHighWatermark, MinOne: true,
+		})
 		must(t, err) // the synced record can be read while the disk is full
 		slice.Release()
 
@@ -147,7 +149,7 @@ func TestLogStaysOfflineIfOpeningItIsNotSafe(t *testing.T) {
 				f.commit(1)
 				f.log.SetConfig(log.Config{FlushMessages: c.flushMessages})
 				heal := fsys.Add(faultfs.Rule{Kind: faultfs.Sync, Err: c.cause})
-				_, err := f.Append(f.next(1))
+				_, err := f.Append(f.next(1), log.CopyOptions{})
 				must(t, err)
 				wantIs(t, f.log.Flush(), log.ErrOffline)
 				heal()

@@ -191,7 +191,7 @@ func (s *Set) share() {
 		device, known := s.deviceOf(d.opts.Dir)
 		c := byDevice[device]
 		if c == nil || !known {
-			c = commit.New(s.opts.FS, d.opts.Dir, s.opts.Logger)
+			c = commit.New(d.opts.Dir, s.opts.Logger)
 			s.committers = append(s.committers, c)
 		}
 		if known {

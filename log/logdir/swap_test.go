@@ -33,7 +33,7 @@ func TestSwapThatIsCutBetweenBatchesLosesNothingSilently(t *testing.T) {
 		must(t, err)
 		h, err := batch.ReadHeader(b)
 		must(t, err)
-		_, err = l.Append(b, h, 0)
+		_, err = l.Append(b, h, log.AppendOptions{})
 		must(t, err)
 	}
 	must(t, errors.Join(l.Flush(), s.Checkpoint()))
@@ -68,7 +68,7 @@ func TestSwapThatIsCutBetweenBatchesLosesNothingSilently(t *testing.T) {
 		}
 		if len(p.Log().Losses()) > 0 {
 			results["reported"] = true
-		} else if slice, err := p.Log().Read(2, 1, log.ToLogEnd, true); err == nil && slice.Offset == 2 {
+		} else if slice, err := p.Log().Fetch(log.FetchRequest{Offset: 2, MaxBytes: 1, Limit: log.ToLogEnd, MinOne: true}); err == nil && slice.Offset == 2 {
 			slice.Release()
 			results["whole"] = true
 		} else {

@@ -47,7 +47,7 @@ func withColdLog(t *testing.T, name string, test func(*testing.T, *log.Log)) {
 }
 
 func evictFirstSegment(t *testing.T, l *log.Log) {
-	slice, err := l.Read(0, 0, log.ToLogEnd, true)
+	slice, err := l.Fetch(log.FetchRequest{Offset: 0, Limit: log.ToLogEnd, MinOne: true})
 	must(t, err)
 	defer slice.Release()
 	path := filepath.Join(l.Dir(), "00000000000000000000.log")
@@ -74,10 +74,12 @@ func wantReadInTurns(t *testing.T, l *log.Log, work diskturn.Work) {
 func TestColdReadsTakeTurns(t *testing.T) {
 	fetch := func(t *testing.T, l *log.Log, wait time.Duration) log.Slice {
 		reader := diskturn.Reader{Work: diskturn.Consumers, Deadline: time.Now().Add(wait)}
-		slice, err := l.ReadInTurn(reader, 0, math.MaxInt32, log.ToLogEnd, true)
+		slice, err := l.Fetch(log.FetchRequest{
+			Offset: 0, MaxBytes: math.MaxInt32, Limit: log.ToLogEnd, MinOne: true, InTurn: true, Reader: reader,
+		})
 		must(t, err)
 		t.Cleanup(slice.Release)
-		return slice
+		return slice.Slice
 	}
 	withColdLog(t, "a fetch, but not a second one", func(t *testing.T, l *log.Log) {
 		first := fetch(t, l, time.Second)
@@ -93,7 +95,11 @@ func TestColdReadsTakeTurns(t *testing.T) {
 		}
 	})
 	withColdLog(t, "a copy", func(t *testing.T, l *log.Log) {
-		slice, err := l.ReadInTurn(diskturn.Reader{Work: diskturn.Archive}, 0, math.MaxInt, log.ToLogEnd, true)
+		slice, err := l.Fetch(log.FetchRequest{
+			Offset: 0, MaxBytes: math.MaxInt,
+			Limit: log.ToLogEnd, MinOne: true,
+			InTurn: true, Reader: diskturn.Reader{Work: diskturn.Archive},
+		})
 		must(t, err)
 		_, err = slice.Detach()
 		must(t, err)
@@ -130,7 +136,11 @@ func TestAReaderThatFallsBehindOnAFullDiskIsReported(t *testing.T) {
 			appendValue(t, l, strings.Repeat("v", coldBatchBytes))
 			appendValue(t, l, strings.Repeat("v", coldBatchBytes))
 			must(t, l.Flush())
-			slice, err := l.ReadInTurn(diskturn.Reader{Work: diskturn.Archive}, second, 0, log.ToLogEnd, true)
+			slice, err := l.Fetch(log.FetchRequest{
+				Offset: second,
+				Limit:  log.ToLogEnd, MinOne: true,
+				InTurn: true, Reader: diskturn.Reader{Work: diskturn.Archive},
+			})
 			must(t, err)
 			slice.Release()
 			disk.Awaited(diskturn.Frame, 4096, 2*time.Second)

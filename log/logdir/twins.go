@@ -145,7 +145,7 @@ func (t *twin) segmentsIn(kept *twin) bool {
 
 // firstBytes are those of the batch that holds offset, up to the end of the longest header; every format has its checksum among them.
 func firstBytes(l *log.Log, offset int64) ([]byte, error) {
-	s, err := l.Read(offset, batch.HeaderSize, log.ToLogEnd, true)
+	s, err := l.Fetch(log.FetchRequest{Offset: offset, MaxBytes: batch.HeaderSize, Limit: log.ToLogEnd, MinOne: true})
 	if err != nil || s.Size == 0 {
 		return nil, err
 	}

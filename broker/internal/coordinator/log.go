@@ -117,10 +117,10 @@ func (l *Log) AppendBatch(o batch.Options, add func(w *batch.Builder, now int64)
 	if err != nil {
 		return a, 0, err
 	}
-	appendBatch := l.Partition.Log.Append
+	options := log.AppendOptions{LeaderEpoch: epoch}
 	if o.Producer != nil {
-		appendBatch = l.Partition.Log.AppendOwn // a coordinator's batches have no sequence to check
+		options.Sequence = log.SequenceIgnored // a coordinator's batches have no sequence to check
 	}
-	a, err = appendBatch(b, h, epoch)
+	a, err = l.Partition.Log.Append(b, h, options)
 	return a, len(b), err
 }

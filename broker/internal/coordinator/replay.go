@@ -83,7 +83,10 @@ type replayer struct {
 
 // replayChunk replays the batches of one read, and returns the offset to continue from.
 func (r *replayer) replayChunk(p *replica.Partition, from int64) (int64, error) {
-	slice, err := p.Log.Read(from, invariants.Threshold("coordinator-load", loadChunk, 256), log.ToLogEnd, true)
+	slice, err := p.Log.Fetch(log.FetchRequest{
+		Offset: from, MaxBytes: invariants.Threshold("coordinator-load", loadChunk, 256),
+		Limit: log.ToLogEnd, MinOne: true,
+	})
 	if err != nil || slice.Size == 0 {
 		return from, err
 	}

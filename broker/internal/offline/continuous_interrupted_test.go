@@ -22,6 +22,7 @@ import (
 	"gregor/broker/internal/testkit/tieredtest"
 	"gregor/broker/internal/tiered/objectstore"
 	"gregor/internal/testkit/waittest"
+	"gregor/log"
 	"gregor/log/batch"
 )
 
@@ -216,7 +217,7 @@ func TestErasureWaitsForSegmentRecordsThatAreNotLoaded(t *testing.T) {
 			s.must(err)
 			header, err := batch.ReadHeader(stored)
 			s.must(err)
-			_, err = p.Log.Append(stored, header, p.Leadership().Epoch)
+			_, err = p.Log.Append(stored, header, log.AppendOptions{LeaderEpoch: p.Leadership().Epoch})
 			s.must(err)
 		}
 		b.Stop()

@@ -3,8 +3,6 @@ package boltfile
 import (
 	"encoding/binary"
 	"os"
-
-	"go.etcd.io/bbolt"
 )
 
 // CreateUnsynced is Create for temporary data. It writes the first pages itself, because bbolt always syncs them.
@@ -29,19 +27,4 @@ func CreateUnsynced(path string) error {
 		}
 	}
 	return os.WriteFile(path, content, 0o600)
-}
-
-// SyncSwitch lets StopSyncing reach the database of a public type that embeds it, and adds nothing to that type's API.
-type SyncSwitch struct{ db *bbolt.DB }
-
-// NewSyncSwitch returns the switch of db.
-func NewSyncSwitch(db *bbolt.DB) SyncSwitch { return SyncSwitch{db} }
-
-func (s SyncSwitch) database() *bbolt.DB { return s.db }
-
-// StopSyncing turns off all syncs of a database. No transaction may be running.
-func StopSyncing(owner interface{ database() *bbolt.DB }) {
-	db := owner.database()
-	db.NoSync = true
-	db.NoGrowSync = true
 }

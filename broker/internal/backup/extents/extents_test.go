@@ -38,7 +38,7 @@ func newCopy(t *testing.T, sizes ...int) (*Copy, []byte) {
 		all, err = w.Finish(all)
 		must(t, err)
 	}
-	_, err = l.Follow(0).Append(all)
+	_, err = l.Follow(0).Append(all, log.CopyOptions{})
 	must(t, err, l.Lead(0, log.NoLimit))
 	return &Copy{Log: l, Span: Span{0, l.EndOffset()}}, all
 }

@@ -45,12 +45,15 @@ func measure(l *log.Log, s Span) (size int64, err error) {
 
 // measureSegment returns the size of the batches of a span that are in one segment, and where the rest begins.
 func measureSegment(l *log.Log, s Span) (size, next int64, err error) {
-	first, err := l.Read(s.From, math.MaxInt, log.ToHighWatermark, true)
+	first, err := l.Fetch(log.FetchRequest{
+		Offset: s.From, MaxBytes: math.MaxInt, Limit: log.ToHighWatermark, MinOne: true,
+	})
 	defer first.Release()
 	if err != nil || first.Size == 0 {
 		return 0, s.To, err
 	}
-	after, err := l.Read(s.To, 0, log.ToHighWatermark, true) // second, so that it sees all that first has
+	// This comes second, so that it sees all that first has.
+	after, err := l.Fetch(log.FetchRequest{Offset: s.To, Limit: log.ToHighWatermark, MinOne: true})
 	defer after.Release()
 	if err != nil || after.Segment() == first.Segment() {
 		return after.Pos - first.Pos, s.To, err
@@ -67,7 +70,7 @@ func measureSegment(l *log.Log, s Span) (size, next int64, err error) {
 
 // batchAt describes the committed batch that holds an offset, or else the next one. Without one, the size is 0.
 func batchAt(l *log.Log, offset int64) (batch.Entry, BatchID, error) {
-	slice, err := l.Read(offset, batch.EntryHeaderSize, log.ToHighWatermark, false)
+	slice, err := l.Fetch(log.FetchRequest{Offset: offset, MaxBytes: batch.EntryHeaderSize, Limit: log.ToHighWatermark})
 	if err != nil {
 		return batch.Entry{}, BatchID{}, err
 	}
@@ -188,7 +191,7 @@ func (r *packReader) nextBatch(p *piece) ([]byte, error) {
 	return stored, nil
 }
 
-// nextEntry gives Log.Read a size, because that then checks the offsets of all batches.
+// nextEntry gives Log.Fetch a size, because that then checks the offsets of all batches.
 func (r *packReader) nextEntry(l *log.Log, left int) (stored []byte, err error) {
 	if r.slice.Size > 0 {
 		if stored, err = r.entries.Next(); err != io.EOF {
@@ -197,7 +200,11 @@ func (r *packReader) nextEntry(l *log.Log, left int) (stored []byte, err error) 
 		r.slice.Release()
 	}
 	reader := diskturn.Reader{Work: diskturn.RemoteStore}
-	if r.slice, err = l.ReadInTurn(reader, r.next, left, log.ToHighWatermark, true); err != nil {
+	read, err := l.Fetch(log.FetchRequest{
+		Offset: r.next, MaxBytes: left, Limit: log.ToHighWatermark, MinOne: true, InTurn: true, Reader: reader,
+	})
+	r.slice = read.Slice
+	if err != nil {
 		return nil, err
 	}
 	r.entries.Reset(&r.slice, 0)

@@ -61,7 +61,7 @@ func (r *Refiller) Follow(keeper *lostend.Keeper, supervisor *jobs.Supervisor) (
 
 // needsNothing reports whether the delay of a replica has been cancelled, or the bucket is not meant to have its records.
 func (r *Refiller) needsNothing(e *elected) bool {
-	_, cancelled := e.Follower.Append(nil)
+	_, cancelled := e.Follower.Append(nil, log.CopyOptions{})
 	conf := e.Topic.Config()
 	return cancelled != nil || !conf.BackupEnable ||
 		r.Backups.Load().Status().Scope == config.ScopeTiered && !conf.RemoteStorageEnable
@@ -166,7 +166,8 @@ var errNoPrefix = errors.New("the log is not the beginning of the backup")
 // a sign of compaction, which may have removed a tombstone that the log needs.
 func extend(ctx context.Context, s source, t target, p *seed.Plan) error {
 	end := t.log.EndOffset()
-	slice, _ := t.log.Read(end-1, 0, log.ToLogEnd, true) // a log that cannot be read is replaced
+	// A log that cannot be read is replaced.
+	slice, _ := t.log.Fetch(log.FetchRequest{Offset: end - 1, Limit: log.ToLogEnd, MinOne: true})
 	last, _ := slice.Detach()
 	stored := p.Extents(end - 1)
 	if len(last) == 0 || len(stored) == 0 {
@@ -183,7 +184,7 @@ func extend(ctx context.Context, s source, t target, p *seed.Plan) error {
 			case !found || e.BaseOffset != t.log.EndOffset() || extents.LacksRecords(e, batches):
 				err = errNoPrefix
 			default:
-				_, err = t.follower.Append(batches[:e.Size])
+				_, err = t.follower.Append(batches[:e.Size], log.CopyOptions{})
 			}
 			if err != nil {
 				return err

@@ -184,7 +184,7 @@ func copyRest(l, old *log.Log) error {
 			}
 			continue
 		}
-		slice, err := old.Read(end, copyBytes, log.ToLogEnd, true)
+		slice, err := old.Fetch(log.FetchRequest{Offset: end, MaxBytes: copyBytes, Limit: log.ToLogEnd, MinOne: true})
 		if err != nil {
 			return err
 		}
@@ -192,7 +192,7 @@ func copyRest(l, old *log.Log) error {
 		if err != nil || len(batches) == 0 {
 			return err
 		}
-		if _, err := follower.Append(batches); err != nil {
+		if _, err := follower.Append(batches, log.CopyOptions{}); err != nil {
 			return err
 		}
 	}

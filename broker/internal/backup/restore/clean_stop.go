@@ -108,7 +108,7 @@ func (p *plan) appendPending(part *partition, l *log.Log) error {
 		if err != nil {
 			return err
 		}
-		if _, err := l.Follow(math.MaxInt32).Append(stored); err != nil {
+		if _, err := l.Follow(math.MaxInt32).Append(stored, log.CopyOptions{}); err != nil {
 			return err
 		}
 	}

@@ -50,7 +50,7 @@ func (w *Writer) write(batches []byte) error {
 		if err := w.startAt(min(first.BaseOffset, w.from)); err != nil {
 			return err
 		}
-		_, err = w.follower.Append(batches)
+		_, err = w.follower.Append(batches, log.CopyOptions{})
 		return err
 	}
 	return nil
@@ -87,7 +87,7 @@ func (w *Writer) Finish() error {
 // SkipTo continues a log at a later offset, after an empty batch.
 func SkipTo(l *log.Log, f *log.Follower, next int64) error {
 	epoch, _ := l.LatestEpoch()
-	_, err := f.Append(skipped.Filler(next-1, next-1, epoch))
+	_, err := f.Append(skipped.Filler(next-1, next-1, epoch), log.CopyOptions{})
 	return err
 }
 

@@ -103,7 +103,7 @@ func (p *shard) Read(id string, read func(*machine)) bool {
 
 // removeTopic removes what the group has stored about a topic that was deleted.
 func (m *machine) removeTopic(at group.Instant, t *replica.Topic) group.Effects {
-	e := m.RemoveTopicFunc(at, t.Name, func(id [16]byte) bool { return replica.SameID(id, t.ID) })
+	e := m.RemoveTopic(at, t.Name, func(id [16]byte) bool { return replica.SameID(id, t.ID) })
 	if g := m.share(); g != nil && m.Err() == nil {
 		e.Add(m.update(g.RemoveTopic(at, t.ID)))
 	}

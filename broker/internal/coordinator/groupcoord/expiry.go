@@ -51,7 +51,7 @@ func (m *machine) expire(at group.Instant) group.Effects {
 	at.Wall = m.shard.c.config.Earliest().UnixMilli()
 	retention := m.shard.c.limits.Retention.Milliseconds()
 	maps.DeleteFunc(m.subscribedAt, func(_ string, seen int64) bool { return at.Wall >= seen+retention })
-	return m.ExpireFunc(at, func(topic string) bool {
+	return m.Expire(at, func(topic string) bool {
 		waits, known := m.topicWaits(topic)
 		return known && !waits && at.Wall >= m.graceEnd(topic)
 	})

@@ -90,7 +90,7 @@ func (c *Coordinator) isDeleted(ctx context.Context, t topicRef, cache storedTop
 // removeOffsetsOf removes the offsets that have exactly the name and id of one of the topics.
 func (m *machine) removeOffsetsOf(at group.Instant, topics []topicRef) (e group.Effects) {
 	for _, t := range topics {
-		e.Add(m.RemoveTopicFunc(at, t.name, func(id [16]byte) bool { return id == t.id }))
+		e.Add(m.RemoveTopic(at, t.name, func(id [16]byte) bool { return id == t.id }))
 	}
 	return e
 }

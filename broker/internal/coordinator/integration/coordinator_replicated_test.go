@@ -373,7 +373,7 @@ func TestNewLeaderLoadsWhatItHasFetched(t *testing.T) {
 			t.Fatal(err)
 		}
 		l.elect(offsets, partitionOfA, 1, 1, 0, 1, 2)
-		_, err := l.Topic(offsets).Partition(partitionOfA).Leadership().Follower.Append(records)
+		_, err := l.Topic(offsets).Partition(partitionOfA).Leadership().Follower.Append(records, log.CopyOptions{})
 		brokertest.Must(t, err)
 		l.elect(offsets, partitionOfA, 0, 2, 0, 2)
 		l.wantOffset("a", 0, kerr.CoordinatorLoadInProgress) // the old leader may have acknowledged it

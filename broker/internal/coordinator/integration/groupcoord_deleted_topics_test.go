@@ -154,7 +154,9 @@ func TestTopicIDIsStoredInAHeader(t *testing.T) {
 	brokertest.Run(t, func(t testing.TB) {
 		b, c := startOneShard(t)
 		c.CommitOffset("g", "t", 100)
-		slice, err := b.Partition(offsets, 0).Log.Read(0, 1<<20, log.ToLogEnd, true)
+		slice, err := b.Partition(offsets, 0).Log.Fetch(log.FetchRequest{
+			Offset: 0, MaxBytes: 1 << 20, Limit: log.ToLogEnd, MinOne: true,
+		})
 		brokertest.Must(t, err)
 		defer slice.Release()
 		raw := make([]byte, slice.Size)

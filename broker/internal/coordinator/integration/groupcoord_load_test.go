@@ -16,6 +16,7 @@ import (
 	"gregor/broker/internal/testkit/brokertest"
 	"gregor/broker/internal/testkit/kafkatest"
 	"gregor/internal/testkit/waittest"
+	"gregor/log"
 	"gregor/log/batch"
 	"gregor/log/producer"
 )
@@ -136,7 +137,7 @@ func TestTransactionalOffsets(t *testing.T) {
 				h, err = batch.ReadHeader(raw)
 			}
 			if err == nil {
-				_, err = l.AppendOwn(raw, h, 0)
+				_, err = l.Append(raw, h, log.AppendOptions{Sequence: log.SequenceIgnored})
 			}
 			brokertest.Must(t, err)
 		}

@@ -17,6 +17,7 @@ import (
 	"gregor/broker/internal/testkit/kafkatest"
 	"gregor/internal/protocol"
 	"gregor/internal/testkit/waittest"
+	"gregor/log"
 	"gregor/log/batch"
 )
 
@@ -62,11 +63,11 @@ func appendInternal(b *brokertest.Broker, topic string, o batch.Options, key []b
 	h, err := batch.ReadHeader(raw)
 	brokertest.Must(b.T, err)
 	p := b.Partition(topic, 0)
-	appendBatch := p.Log.Append
+	options := log.AppendOptions{LeaderEpoch: p.LeaderEpoch()}
 	if o.Producer != nil {
-		appendBatch = p.Log.AppendOwn
+		options.Sequence = log.SequenceIgnored
 	}
-	_, err = appendBatch(raw, h, p.LeaderEpoch())
+	_, err = p.Log.Append(raw, h, options)
 	brokertest.Must(b.T, err, p.Log.Flush())
 }
 

@@ -10,6 +10,7 @@ import (
 
 	"gregor/broker/internal/testkit/brokertest"
 	"gregor/broker/internal/testkit/kafkatest"
+	"gregor/log"
 	"gregor/log/batch"
 )
 
@@ -24,7 +25,7 @@ func inTransaction(b *brokertest.Broker, topic string, id int64, sequence int32,
 	h, err := batch.ReadHeader(raw)
 	brokertest.Must(b.T, err)
 	p := b.Topic(topic).Partition(0)
-	appended, err := p.Log.Append(raw, h, p.LeaderEpoch())
+	appended, err := p.Log.Append(raw, h, log.AppendOptions{LeaderEpoch: p.LeaderEpoch()})
 	brokertest.Must(b.T, err)
 	brokertest.Must(b.T, p.Log.Flush())
 	return appended.BaseOffset

@@ -61,11 +61,11 @@ func CopyUnconfirmed(fsys vfs.FS, l *log.Log, from int64) (path string, err erro
 
 func eachSegment(l *log.Log, from, to int64, do func(base int64, batches *io.SectionReader) error) error {
 	for from = max(from, l.LocalStart()); from < min(to, l.EndOffset()); {
-		slice, err := l.Read(from, math.MaxInt, log.ToLogEnd, true)
+		slice, err := l.Fetch(log.FetchRequest{Offset: from, MaxBytes: math.MaxInt, Limit: log.ToLogEnd, MinOne: true})
 		if err != nil {
 			return err
 		}
-		size, next, err := sizeBelow(&slice, to)
+		size, next, err := sizeBelow(&slice.Slice, to)
 		if size > 0 {
 			err = do(min(from, slice.Offset), io.NewSectionReader(slice.File, slice.Pos, size))
 		}

@@ -40,7 +40,7 @@ func searchCommits(
 }
 
 func (s *commitSearch) readSegment(ctx context.Context, l committed.Log, from int64) (next int64, _ error) {
-	slice, err := l.Read(from, math.MaxInt, log.ToLogEnd, true)
+	slice, err := l.Fetch(log.FetchRequest{Offset: from, MaxBytes: math.MaxInt, Limit: log.ToLogEnd, MinOne: true})
 	if err != nil {
 		return 0, err
 	}

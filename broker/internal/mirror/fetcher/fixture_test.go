@@ -167,7 +167,7 @@ func (w *world) report(i int) link.PartitionReport { return w.manager.Report("ol
 func (w *world) stored(i int) (all []byte) {
 	l := w.partition(i).Log
 	for offset := l.StartOffset(); offset < l.EndOffset(); {
-		slice, err := l.Read(offset, 0, log.ToLogEnd, true)
+		slice, err := l.Fetch(log.FetchRequest{Offset: offset, Limit: log.ToLogEnd, MinOne: true})
 		w.must(err)
 		b, err := slice.Detach()
 		w.must(err)

@@ -43,7 +43,9 @@ func TestOldFormatsGetEpochsOnlyWithFollowers(t *testing.T) {
 					w.down, w.epoch = false, w.epoch+1
 				})
 				elapse(5 * time.Second)
-				slice, err := w.partition(0).Log.Read(from, 0, log.ToLogEnd, true)
+				slice, err := w.partition(0).Log.Fetch(log.FetchRequest{
+					Offset: from, Limit: log.ToLogEnd, MinOne: true,
+				})
 				w.must(err)
 				stored, err := slice.Detach()
 				if w.must(err); len(replicas) > 1 {

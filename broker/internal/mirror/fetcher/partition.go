@@ -92,7 +92,8 @@ func (p *partition) confirm() {
 
 // readLastTimestamp gives a new leader a lag even if it never reaches the source. It returns 0 if there is no batch.
 func (p *partition) readLastTimestamp() int64 {
-	slice, _ := p.Log.Read(p.Log.EndOffset()-1, 0, log.ToLogEnd, true) // empty after an error
+	// The slice is empty after an error.
+	slice, _ := p.Log.Fetch(log.FetchRequest{Offset: p.Log.EndOffset() - 1, Limit: log.ToLogEnd, MinOne: true})
 	defer slice.Release()
 	for header := range slice.Headers() {
 		if written, known := slice.Modified(); known {

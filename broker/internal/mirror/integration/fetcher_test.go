@@ -116,7 +116,7 @@ func TestReadOnlyUntilFailover(t *testing.T) {
 // batches returns those with the offsets from start to end, without their epochs.
 func batches(t testing.TB, l *log.Log, start, end int64) (all []byte) {
 	for start < end {
-		slice, err := l.Read(start, 0, log.ToLogEnd, true)
+		slice, err := l.Fetch(log.FetchRequest{Offset: start, Limit: log.ToLogEnd, MinOne: true})
 		b, readErr := slice.Detach()
 		e, entryErr := batch.ReadEntry(b)
 		if brokertest.Must(t, err, readErr, entryErr); e.Magic == 2 {

@@ -43,7 +43,7 @@ func startTrialServer(conf *config.Server, t target) (s *trialServer, err error)
 	if s.server, err = wire.New(wire.Config{Handler: router, Supports: router.Supports}); err != nil {
 		return nil, err
 	}
-	if s.address, err = s.server.ListenProtected(t.name, "127.0.0.1:0", s.protection(conf, t)); err != nil {
+	if s.address, err = s.server.Listen(t.name, "127.0.0.1:0", s.protection(conf, t)); err != nil {
 		return nil, err
 	}
 	s.server.Serve()

@@ -123,7 +123,7 @@ func TestBrokerWithoutAQuorum(t *testing.T) {
 	single, err := wire.New(wire.Config{Handler: router, Supports: router.Supports})
 	must(t, err)
 	defer single.Shutdown(context.Background())
-	addr, err := single.Listen("PLAINTEXT", "127.0.0.1:0")
+	addr, err := single.Listen("PLAINTEXT", "127.0.0.1:0", nil)
 	must(t, err)
 	single.Serve()
 	waittest.For(t, func() bool { // on a starved machine, the question for its versions may time out

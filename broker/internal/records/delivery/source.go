@@ -51,12 +51,9 @@ type source struct {
 // yieldingLog leaves the disk to producers while it reads old records.
 type yieldingLog struct{ *log.Log }
 
-func (l yieldingLog) Read(offset int64, maxBytes int, limit log.ReadLimit, minOne bool) (log.Slice, error) {
-	return l.ReadInTurn(diskturn.Reader{Work: diskturn.Search}, offset, maxBytes, limit, minOne)
-}
-
 func (l yieldingLog) Fetch(r log.FetchRequest) (log.Fetched, error) {
-	return l.FetchInTurn(diskturn.Reader{Work: diskturn.Search}, r)
+	r.InTurn, r.Reader = true, diskturn.Reader{Work: diskturn.Search}
+	return l.Log.Fetch(r)
 }
 
 // read implements timetable.Log.

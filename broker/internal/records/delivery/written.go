@@ -138,7 +138,9 @@ func search(ctx context.Context, l committed.Log, fork int64, q batchQuery) (fou
 func searchSegment(
 	ctx context.Context, l committed.Log, from int64, q batchQuery, found bool,
 ) (next int64, _ bool, err error) {
-	slice, err := l.Read(from, math.MaxInt, log.ToHighWatermark, true)
+	slice, err := l.Fetch(log.FetchRequest{
+		Offset: from, MaxBytes: math.MaxInt, Limit: log.ToHighWatermark, MinOne: true,
+	})
 	if err != nil {
 		return 0, false, err
 	}

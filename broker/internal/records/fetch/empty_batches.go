@@ -73,7 +73,7 @@ func (f *fetch) sliceAfterEmpty(p *partitionFetch, l wholelog.Log, left int) (lo
 		if !p.exhausted || f.emptyBatches == withholdEmpty || next == p.FetchOffset {
 			return slice, err
 		}
-		last, err := l.Read(next-1, batch.HeaderSize, p.limit, false)
+		last, err := l.Fetch(log.FetchRequest{Offset: next - 1, MaxBytes: batch.HeaderSize, Limit: p.limit})
 		if err == nil && last.FirstBatch == batch.HeaderSize && last.Offset < next {
 			p.emptyBatch, err = last.Detach()
 		}

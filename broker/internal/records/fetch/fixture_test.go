@@ -140,7 +140,7 @@ func write(p *replica.Partition, producer *batch.Producer) error {
 	builder.Append(time.Now().UnixMilli(), nil, []byte("v"))
 	records, _ := builder.Finish(nil) // nothing is compressed
 	header, _ := batch.ReadHeader(records)
-	appended, err := p.Log.Append(records, header, p.LeaderEpoch())
+	appended, err := p.Log.Append(records, header, log.AppendOptions{LeaderEpoch: p.LeaderEpoch()})
 	if err == nil {
 		p.Acknowledge(appended.LastOffset + 1)
 	}

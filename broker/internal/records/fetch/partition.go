@@ -91,7 +91,7 @@ func (p *partitionFetch) readWatermarks() { p.setWatermarks(p.partition.Log.Wate
 // watch would fire again and again.
 func (p *partitionFetch) checkWatchable() error {
 	l := p.partition.Log
-	nothing, err := l.Read(l.EndOffset(), 0, log.ToHighWatermark, false)
+	nothing, err := l.Fetch(log.FetchRequest{Offset: l.EndOffset(), Limit: log.ToHighWatermark})
 	nothing.Release()
 	if errors.Is(err, log.ErrClosed) {
 		return err

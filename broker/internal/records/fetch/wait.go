@@ -172,7 +172,7 @@ func (f *fetch) syncWaits() []syncbarrier.Wait {
 // reachesEnd reports whether all that is readable of p may fit into the response. The end of an older segment counts
 // too, since the segments after it may have nothing to read yet.
 func (f *fetch) reachesEnd(p *partitionFetch) bool {
-	rest, err := p.partition.Log.Read(p.FetchOffset, math.MaxInt, f.limit, false)
+	rest, err := p.partition.Log.Fetch(log.FetchRequest{Offset: p.FetchOffset, MaxBytes: math.MaxInt, Limit: f.limit})
 	defer rest.Release()
 	return err == nil && rest.Size <= max(min(int(p.MaxBytes), f.maxBytes), rest.FirstBatch)
 }

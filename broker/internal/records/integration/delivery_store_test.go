@@ -15,6 +15,7 @@ import (
 	"gregor/broker/internal/replication/replica"
 	"gregor/broker/internal/testkit/brokertest"
 	"gregor/internal/testkit/waittest"
+	"gregor/log"
 	"gregor/log/batch"
 )
 
@@ -56,7 +57,7 @@ func TestLoadRemovesTheProgressOfAnEarlierTopicOfTheSameName(t *testing.T) {
 	brokertest.Must(t, err)
 	header, err := batch.ReadHeader(built)
 	brokertest.Must(t, err)
-	_, err = n.Partition(replica.DeliveryTopic, 0).Log.Append(built, header, 0)
+	_, err = n.Partition(replica.DeliveryTopic, 0).Log.Append(built, header, log.AppendOptions{})
 	brokertest.Must(t, err)
 	n.Stop()
 	n.start().send("b")

@@ -11,6 +11,7 @@ import (
 	"gregor/broker/internal/testkit/brokertest"
 	"gregor/broker/internal/testkit/kafkatest"
 	"gregor/internal/testkit/waittest"
+	"gregor/log"
 )
 
 const rackAwareSelector = "org.apache.kafka.common.replica.RackAwareReplicaSelector"
@@ -108,7 +109,7 @@ func TestFollowerServesReadCommitted(t *testing.T) {
 	b.Elect(1, 2, 0, 1, 2)
 	local := b.Partition().Leadership().Follower
 	for l := b.Partition().Log; l.EndOffset() < 6; {
-		_, err := local.Append(source.Fetch("txn", 0, l.EndOffset(), 0).RecordBatches)
+		_, err := local.Append(source.Fetch("txn", 0, l.EndOffset(), 0).RecordBatches, log.CopyOptions{})
 		brokertest.Must(t, err, local.SetHighWatermark(6))
 	}
 	waittest.For(t, func() bool { return b.Partition().Log.HighWatermark() == 6 })

@@ -133,7 +133,7 @@ func TestFetchOldMarkers(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		if _, err := l.Append(m, h, 0); err != nil {
+		if _, err := l.Append(m, h, log.AppendOptions{}); err != nil {
 			t.Fatal(err)
 		}
 	}

@@ -19,6 +19,7 @@ import (
 	"gregor/broker/internal/testkit/brokertest"
 	"gregor/broker/internal/testkit/kafkatest"
 	"gregor/internal/testkit/waittest"
+	"gregor/log"
 	"gregor/log/batch"
 )
 
@@ -123,7 +124,7 @@ func TestStableEndWaitsUntilFollowersHaveTheLogStart(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	if _, err := b.Partition().Log.Append(records, header, 1); err != nil {
+	if _, err := b.Partition().Log.Append(records, header, log.AppendOptions{LeaderEpoch: 1}); err != nil {
 		t.Fatal(err)
 	}
 	b.Write("b", "c")

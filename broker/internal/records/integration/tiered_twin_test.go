@@ -16,6 +16,7 @@ import (
 	"gregor/broker/internal/testkit/kafkatest"
 	"gregor/internal/testkit/seedtest"
 	"gregor/internal/testkit/waittest"
+	"gregor/log"
 	"gregor/log/batch"
 	"gregor/log/producer"
 )
@@ -91,7 +92,7 @@ func (w *twins) append(id int, times ...int64) {
 	stored, err := builder.Finish(nil)
 	header, invalid := batch.ReadHeader(stored)
 	w.same("Append", func(topic string) any {
-		at, failed := w.Partition(topic, 0).Log.Append(stored, header, w.epoch)
+		at, failed := w.Partition(topic, 0).Log.Append(stored, header, log.AppendOptions{LeaderEpoch: w.epoch})
 		brokertest.Must(w.T, err, invalid, failed)
 		return at.BaseOffset
 	})

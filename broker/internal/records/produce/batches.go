@@ -48,13 +48,13 @@ func (h *Handler) appendChecked(
 			return log.Appended{}, err
 		}
 	}
-	write := p.Log.Append
+	o := log.AppendOptions{LeaderEpoch: p.LeaderEpoch()}
 	if header.Transactional() && t.version >= addPartitionsVersion || mode.followsRefusal {
-		write = p.Log.AppendFromZero
-	} else if mode.deferred {
-		write = p.Log.AppendDeferred
+		o.Sequence = log.SequenceFromZero
+	} else {
+		o.Deferred = mode.deferred
 	}
-	appended, err := write(records, header, p.LeaderEpoch())
+	appended, err := p.Log.Append(records, header, o)
 	h.config.DiskAlarm.NoteAppend(err)
 	if mode.followsRefusal {
 		err = retryGap(err)

@@ -77,7 +77,7 @@ func (h *Handler) appendSet(p *replica.Partition, records []byte, t *transaction
 		return nothingAppended(), err
 	}
 	lease.Release()
-	appended, err := p.Log.Append(out, header, p.LeaderEpoch())
+	appended, err := p.Log.Append(out, header, log.AppendOptions{LeaderEpoch: p.LeaderEpoch()})
 	h.config.DiskAlarm.NoteAppend(err)
 	return appended, err
 }

@@ -309,7 +309,7 @@ func (c *copier) append(records []byte, base, end int64, epochs []log.EpochStart
 		return err
 	}
 	to.ExpireProducersBelow(c.expired)
-	taken, err := to.AppendBacklog(records)
+	taken, err := to.Append(records, log.CopyOptions{Backlog: true})
 	c.DiskAlarm.NoteAppend(err)
 	c.fetchedBytes.Add(int64(taken))
 	return cmp.Or(err, to.SetHighWatermark(high))

@@ -81,7 +81,9 @@ func isCompacted(h batch.Header) bool {
 
 func firstOfLastEpoch(l *log.Log) (_ batch.Header, found bool) {
 	_, start, _ := l.EpochEnd(logend.LastEpoch(l) - 1)
-	slice, err := l.Read(max(start, l.StartOffset()), 1, log.ToLogEnd, true)
+	slice, err := l.Fetch(log.FetchRequest{
+		Offset: max(start, l.StartOffset()), MaxBytes: 1, Limit: log.ToLogEnd, MinOne: true,
+	})
 	if err != nil {
 		return batch.Header{}, false
 	}

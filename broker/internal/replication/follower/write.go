@@ -119,12 +119,9 @@ func (s *shared) apply(w write) error {
 			}
 		}
 	}
-	appendRecords := p.follower.AppendDeferred
-	if w.backlog && p.mayYield() {
-		appendRecords = p.follower.AppendBacklog
-	}
+	yields := w.backlog && p.mayYield()
 	end := p.Log.EndOffset()
-	taken, err := appendRecords(w.records)
+	taken, err := p.follower.Append(w.records, log.CopyOptions{Deferred: !yields, Backlog: yields})
 	s.DiskAlarm.NoteAppend(err)
 	if w.backlog {
 		p.Log.Disk().Copied(diskturn.Replication, p.Log.Dir(), taken, p.Log.EndOffset()-end, w.high-p.Log.EndOffset())

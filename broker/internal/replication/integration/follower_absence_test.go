@@ -155,7 +155,7 @@ func (s *absences) write(n int) {
 		brokertest.Must(s.t, err)
 		h, err := batch.ReadHeader(b)
 		brokertest.Must(s.t, err)
-		_, err = l.Append(b, h, s.epoch())
+		_, err = l.Append(b, h, log.AppendOptions{LeaderEpoch: s.epoch()})
 		brokertest.Must(s.t, err)
 	}
 }
@@ -234,7 +234,7 @@ func (s *absences) readCommitted(l *log.Log) (entries []entry) {
 	aborted, err := l.AbortedIn(s.start, l.EndOffset())
 	brokertest.Must(s.t, err)
 	for offset := s.start; offset < l.EndOffset(); {
-		slice, err := l.Read(offset, 0, log.ToLogEnd, true)
+		slice, err := l.Fetch(log.FetchRequest{Offset: offset, Limit: log.ToLogEnd, MinOne: true})
 		brokertest.Must(s.t, err)
 		b := make([]byte, slice.FirstBatch)
 		_, err = slice.File.ReadAt(b, slice.Pos)

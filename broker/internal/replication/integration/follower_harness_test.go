@@ -206,7 +206,7 @@ func (h *harness) fill(high int64, batches ...[]byte) {
 	h.follow("a", replica.NoLeader, 0)
 	f := h.log("a").Follow(100)
 	for _, b := range batches {
-		_, err := f.Append(b)
+		_, err := f.Append(b, log.CopyOptions{})
 		h.must(err)
 	}
 	h.must(h.log("a").Flush())

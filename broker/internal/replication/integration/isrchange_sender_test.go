@@ -106,7 +106,7 @@ func (l *leader) append() log.Appended {
 	records := kafkatest.Batch(l.t, batch.None, kafkatest.NewRecord("", "v", 1))
 	header, err := batch.ReadHeader(records)
 	brokertest.Must(l.t, err)
-	appended, err := l.Log.Append(records, header, 4)
+	appended, err := l.Log.Append(records, header, log.AppendOptions{LeaderEpoch: 4})
 	brokertest.Must(l.t, err, l.Log.Flush())
 	return appended
 }

@@ -118,7 +118,9 @@ func damageAndCutOut(t testing.TB, b *brokertest.Broker, dir string, offsets ...
 	data, err := os.ReadFile(path)
 	brokertest.Must(t, err)
 	for _, offset := range offsets {
-		s, err := b.Partition("t", 0).Log.Read(offset, 1, log.ToLogEnd, true)
+		s, err := b.Partition("t", 0).Log.Fetch(log.FetchRequest{
+			Offset: offset, MaxBytes: 1, Limit: log.ToLogEnd, MinOne: true,
+		})
 		brokertest.Must(t, err)
 		data[s.Pos+8] ^= 0x30
 		s.Release()

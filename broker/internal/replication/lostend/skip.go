@@ -39,9 +39,9 @@ func Skip(l *log.Log, f *log.Follower, next int64) error {
 // span begins at the log end, so that this position stays valid; see skipped.Ranges.StartFor.
 func span(l *log.Log, f *log.Follower, epoch int32, next int64) error {
 	end := l.EndOffset()
-	_, err := f.Append(skipped.Filler(end, min(next, end+maxReserve)-1, epoch))
+	_, err := f.Append(skipped.Filler(end, min(next, end+maxReserve)-1, epoch), log.CopyOptions{})
 	if err == nil && l.EndOffset() < next { // one batch cannot span that many
-		_, err = f.Append(skipped.Filler(next-1, next-1, epoch))
+		_, err = f.Append(skipped.Filler(next-1, next-1, epoch), log.CopyOptions{})
 	}
 	return err
 }

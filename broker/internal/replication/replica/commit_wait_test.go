@@ -87,7 +87,7 @@ func TestReplacedRecordIsNeverCommitted(t *testing.T) {
 
 		follower := n.leaderAndISR(state(2, 2, 1, 2)).Leadership().Follower
 		must(t, n.dirs.Truncate(p.ID(), follower, 1))
-		_, err := follower.Append(oneRecord(1, 2))
+		_, err := follower.Append(oneRecord(1, 2), log.CopyOptions{})
 		must(t, errors.Join(err, p.Log.Flush(), follower.SetHighWatermark(2)))
 		n.leaderAndISR(state(self, 3, 1, 2))
 		want(t, "high watermark", p.Log.HighWatermark(), 2)

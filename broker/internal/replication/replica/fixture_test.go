@@ -181,7 +181,7 @@ func oneRecord(offset int64, epoch int32) []byte {
 func tryAppend(p *replica.Partition) (log.Appended, error) {
 	records := oneRecord(0, -1)
 	header, _ := batch.ReadHeader(records)
-	return p.Log.Append(records, header, p.LeaderEpoch())
+	return p.Log.Append(records, header, log.AppendOptions{LeaderEpoch: p.LeaderEpoch()})
 }
 
 // write appends one record and returns when the local disk has synced it, or cannot go on.

@@ -12,7 +12,7 @@ import (
 // RemoteReader reads the segments that partitions have in tiered storage. Package wholelog joins it with the local
 // log. Methods without a context never wait for the store, and return a *NotLoadedError instead.
 type RemoteReader interface {
-	// Read is log.Log.Read for an offset below the local log start. If the rest of its segment has no batches,
+	// Read is log.Log.Fetch for an offset below the local log start. If the rest of its segment has no batches,
 	// the slice has no file, and the caller continues at next.
 	Read(p *Partition, r RemoteRead) (slice log.Slice, next int64, err error)
 	// AbortedIn lists the aborted transactions that overlap [from, to) and have their markers below the offset local.

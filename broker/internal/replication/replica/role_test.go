@@ -24,11 +24,11 @@ func TestLeaderBecomesFollowerAndLeadsAgain(t *testing.T) {
 		wantError(t, "a client's append to a follower", err, log.ErrNotLeader)
 		want(t, "followers that a follower knows", len(p.Followers()), 0)
 		follower := p.Leadership().Follower
-		_, err = follower.Append(oneRecord(1, 2))
+		_, err = follower.Append(oneRecord(1, 2), log.CopyOptions{})
 		must(t, err)
 
 		n.leaderAndISR(state(self, 3, 1, 3))
-		_, err = follower.Append(oneRecord(2, 2))
+		_, err = follower.Append(oneRecord(2, 2), log.CopyOptions{})
 		wantError(t, "a late response of the old leader", err, log.ErrNotFollower)
 		want(t, "follower of a leader", p.Leadership().Follower, nil)
 		want(t, "start of the epoch", p.EpochStart(), 2)
@@ -47,7 +47,7 @@ func TestEpochStartsAfterATruncationThatIsUnderWay(t *testing.T) {
 		}, nil)
 		p := n.leaderAndISR(state(2, 1, 1, 2))
 		follower := p.Leadership().Follower
-		_, err := follower.Append(slices.Concat(oneRecord(0, 1), oneRecord(1, 1)))
+		_, err := follower.Append(slices.Concat(oneRecord(0, 1), oneRecord(1, 1)), log.CopyOptions{})
 		must(t, err)
 
 		var election sync.WaitGroup
@@ -98,13 +98,13 @@ func TestFollowerLastsForOneLeaderEpoch(t *testing.T) {
 		want(t, "follower after a change of the ISR", p.Leadership().Follower, first)
 
 		n.leaderAndISR(state(2, 2, 1, 2))
-		_, err := first.Append(oneRecord(0, 1))
+		_, err := first.Append(oneRecord(0, 1), log.CopyOptions{})
 		wantError(t, "append under the old epoch", err, log.ErrNotFollower)
 
 		second := p.Leadership().Follower
 		n.leaderAndISR(state(replica.NoLeader, 3, 2))
 		want(t, "active without a leader", p.Leadership().Active(), false)
-		_, err = second.Append(oneRecord(0, 2))
+		_, err = second.Append(oneRecord(0, 2), log.CopyOptions{})
 		wantError(t, "append without a leader", err, log.ErrNotFollower)
 	})
 }

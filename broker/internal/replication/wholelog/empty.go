@@ -19,7 +19,7 @@ func IsEmpty(e batch.Entry) bool { return e.Magic == 2 && e.Size == batch.Header
 func (l Log) Headers(offset int64, limit log.ReadLimit) iter.Seq2[log.EntryHeader, error] {
 	return func(yield func(log.EntryHeader, error) bool) {
 		for next, more := offset, true; more; {
-			slice, err := l.Read(next, math.MaxInt, limit, true)
+			slice, err := l.Fetch(log.FetchRequest{Offset: next, MaxBytes: math.MaxInt, Limit: limit, MinOne: true})
 			if err != nil {
 				yield(log.EntryHeader{}, err)
 				return

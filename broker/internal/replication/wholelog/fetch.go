@@ -15,16 +15,13 @@ type Chunk interface {
 	OffsetAfter(pos int64) (offset int64, transactional bool)
 }
 
-// Read is log.Log.Read.
-func (l Log) Read(offset int64, maxBytes int, limit log.ReadLimit, minOne bool) (log.Slice, error) {
-	out, err := l.Fetch(log.FetchRequest{Offset: offset, MaxBytes: maxBytes, Limit: limit, MinOne: minOne})
-	return out.Slice, err
-}
-
 // Fetch is log.Log.Fetch. A slice of remote records may end before its segment does.
 func (l Log) Fetch(r log.FetchRequest) (log.Fetched, error) {
+	if l.yields {
+		r.InTurn, r.Reader = true, l.reader
+	}
 	for {
-		out, err := l.fetchLocal(r)
+		out, err := l.Log.Fetch(r)
 		switch {
 		case err == nil || errors.Is(err, log.ErrClosed):
 			return out, err
@@ -44,13 +41,6 @@ func (l Log) Fetch(r log.FetchRequest) (log.Fetched, error) {
 		}
 		r.Offset = next
 	}
-}
-
-func (l Log) fetchLocal(r log.FetchRequest) (log.Fetched, error) {
-	if l.yields {
-		return l.Log.FetchInTurn(l.reader, r)
-	}
-	return l.Log.Fetch(r)
 }
 
 // readRemote is replica.RemoteReader.Read for the batches below end.

@@ -32,7 +32,7 @@ func Waiting(ctx context.Context, p *replica.Partition) Log {
 	return Log{Log: p.Log, partition: p, ctx: ctx}
 }
 
-// InTurn returns a Log whose local reads are those of log.Log.ReadInTurn.
+// InTurn returns a Log whose local reads have log.FetchRequest.InTurn.
 func (l Log) InTurn(r diskturn.Reader) Log {
 	l.reader, l.yields = r, true
 	return l

@@ -202,7 +202,7 @@ func (s *Set) bind(p plan, wanted []config.Listener) ([]listener, error) {
 	var bound []listener
 	for _, address := range wanted {
 		l := s.newListener(p, address)
-		addr, err := s.server.ListenProtected(l.Name, net.JoinHostPort(l.Host, strconv.Itoa(int(l.Port))), l.protection)
+		addr, err := s.server.Listen(l.Name, net.JoinHostPort(l.Host, strconv.Itoa(int(l.Port))), l.protection)
 		if err != nil {
 			s.unbind(bound)
 			return nil, err
@@ -224,7 +224,7 @@ func (s *Set) bindIPv6Loopback(l listener) net.Addr {
 		return nil
 	}
 	ipv6 := net.JoinHostPort("::1", port)
-	addr, err := s.server.ListenProtected(l.Name, ipv6, l.protection)
+	addr, err := s.server.Listen(l.Name, ipv6, l.protection)
 	if errors.Is(err, sockerr.AddrInUse) {
 		s.logger.Warn("the IPv6 loopback address is in use, so clients of localhost may miss this listener; "+
 			"give them 127.0.0.1", "listener", l.Name, "address", ipv6)

@@ -92,7 +92,7 @@ func appendBatch(t testing.TB, l *log.Log, builder *batch.Builder) {
 	must(t, err)
 	h, err := batch.ReadHeader(b)
 	must(t, err)
-	_, err = l.Append(b, h, 0)
+	_, err = l.Append(b, h, log.AppendOptions{})
 	must(t, err)
 }
 

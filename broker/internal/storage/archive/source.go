@@ -37,8 +37,9 @@ func (src *Source) copyTo(ctx context.Context, out io.Writer, r Range) (Content,
 	var entries log.Entries
 	var aborted []log.AbortedTxn
 	for next := r.From; next < r.Next; {
-		read, err := src.Log.FetchInTurn(reader, log.FetchRequest{
+		read, err := src.Log.Fetch(log.FetchRequest{
 			Offset: next, MaxBytes: math.MaxInt32, Limit: log.ToLastStable, MinOne: true, Aborted: true,
+			InTurn: true, Reader: reader,
 		})
 		if err != nil {
 			return content, nil, err

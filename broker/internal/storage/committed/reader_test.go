@@ -57,7 +57,7 @@ func appendBatch(t testing.TB, l *log.Log, o batch.Options, n, size int) {
 	built := build(t, o, n, size)
 	header, err := batch.ReadHeader(built)
 	must(t, err)
-	_, err = l.Append(built, header, 0)
+	_, err = l.Append(built, header, log.AppendOptions{})
 	must(t, err)
 }
 
@@ -113,7 +113,7 @@ func randomLog(t *testing.T, r *rand.Rand) (l *log.Log, records []seen, stable i
 		for range n {
 			records, next = append(records, seen{offset: next}), next+1
 		}
-		_, err := follower.Append(stored)
+		_, err := follower.Append(stored, log.CopyOptions{})
 		must(t, err)
 	}
 	must(t, follower.SetHighWatermark(next))

@@ -13,7 +13,6 @@ type Log interface {
 	HighWatermark() int64
 	LastStable() int64
 	Readable(log.ReadLimit) int64
-	Read(offset int64, maxBytes int, limit log.ReadLimit, minOne bool) (log.Slice, error)
 	Fetch(log.FetchRequest) (log.Fetched, error)
 	Verify(offset int64, maxBytes int) error
 	CheckOffsets(from, to int64) error
@@ -61,7 +60,7 @@ func Since(l Log, millis int64, i Isolation) (int64, error) {
 // BatchTime returns the largest timestamp of the batch that holds offset, or else of the next one. It reads only the
 // header, and reports false if it finds none.
 func BatchTime(l Log, offset int64) (millis int64, ok bool) {
-	slice, err := l.Read(offset, 0, log.ToHighWatermark, true)
+	slice, err := l.Fetch(log.FetchRequest{Offset: offset, Limit: log.ToHighWatermark, MinOne: true})
 	if err != nil {
 		return 0, false
 	}

@@ -120,7 +120,7 @@ func (w *window) readBetween(l Log, from, to int64) (size int, floor int64, err 
 		})
 		return size, from, err
 	}
-	last, err := l.Read(to-1, 0, log.ToHighWatermark, true)
+	last, err := l.Fetch(log.FetchRequest{Offset: to - 1, Limit: log.ToHighWatermark, MinOne: true})
 	if err != nil {
 		return 0, from, err
 	}

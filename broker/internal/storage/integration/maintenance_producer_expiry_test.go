@@ -12,6 +12,7 @@ import (
 	"gregor/broker/internal/testkit/brokertest"
 	"gregor/broker/internal/testkit/kafkatest"
 	"gregor/internal/testkit/waittest"
+	"gregor/log"
 	"gregor/log/batch"
 )
 
@@ -48,7 +49,7 @@ func TestProducersExpireOnAnIdlePartition(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	if _, err := b.Topic("a").Partition(0).Log.Append(raw, header, 0); err != nil {
+	if _, err := b.Topic("a").Partition(0).Log.Append(raw, header, log.AppendOptions{}); err != nil {
 		t.Fatal(err)
 	}
 	b.Stop()

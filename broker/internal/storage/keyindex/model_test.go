@@ -73,7 +73,7 @@ func (m *model) write(o batch.Options, value []byte, keys ...[]byte) {
 	must(m.t, err)
 	header, err := batch.ReadHeader(built)
 	must(m.t, err)
-	_, err = m.log.Append(built, header, 0)
+	_, err = m.log.Append(built, header, log.AppendOptions{})
 	must(m.t, err)
 }
 

@@ -34,9 +34,13 @@ type source struct {
 }
 
 // open starts on a segment. It also reads above the high watermark, since a truncation changes the segment's id.
-func (s *source) open(l *log.Log, id log.SegmentID) (err error) {
+func (s *source) open(l *log.Log, id log.SegmentID) error {
 	reader := diskturn.Reader{Work: diskturn.KeyIndex}
-	s.slice, err = l.ReadInTurn(reader, max(id.Base(), l.StartOffset()), math.MaxInt, log.ToLogEnd, true)
+	read, err := l.Fetch(log.FetchRequest{
+		Offset: max(id.Base(), l.StartOffset()), MaxBytes: math.MaxInt, Limit: log.ToLogEnd, MinOne: true,
+		InTurn: true, Reader: reader,
+	})
+	s.slice = read.Slice
 	if errors.Is(err, log.ErrOffsetOutOfRange) || err == nil && s.slice.Segment() != id {
 		s.close()
 		return errGone

@@ -73,6 +73,6 @@ func CreateMetadata(path string) (*meta.Local, error) {
 	if err != nil {
 		return nil, err
 	}
-	boltfile.StopSyncing(tree)
+	tree.StopSyncing()
 	return tree, nil
 }

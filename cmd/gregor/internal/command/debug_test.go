@@ -197,7 +197,7 @@ func TestBundleOfOlderBrokers(t *testing.T) {
 			Supports: func(int16) (int16, int16, bool) { return 0, 99, true },
 		})
 		clitest.Check(t, err)
-		addr, err := server.Listen("PLAINTEXT", "127.0.0.1:0")
+		addr, err := server.Listen("PLAINTEXT", "127.0.0.1:0", nil)
 		clitest.Check(t, err)
 		server.Serve()
 		t.Cleanup(func() { clitest.Check(t, server.Shutdown(context.Background())) })

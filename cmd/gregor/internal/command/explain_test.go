@@ -103,7 +103,7 @@ func runServe(t *testing.T, h handler) clitest.Command {
 		Handler: h, NewBody: newQuestion, Supports: func(int16) (int16, int16, bool) { return 0, 99, true },
 	})
 	clitest.Check(t, err)
-	addr, err := s.Listen("PLAINTEXT", "127.0.0.1:0")
+	addr, err := s.Listen("PLAINTEXT", "127.0.0.1:0", nil)
 	clitest.Check(t, err)
 	s.Serve()
 	t.Cleanup(func() { clitest.Check(t, s.Shutdown(context.Background())) })

@@ -355,7 +355,7 @@ func (w *world) simple() {
 		w.expire()
 	case 4:
 		w.topicDeleted = true
-		w.applyOffsets(w.g.RemoveTopic(w.now, "t"), map[Partition]int64{{"t", 0}: -1, {"t", 1}: -1, {"t", 2}: -1})
+		w.applyOffsets(w.g.RemoveTopic(w.now, "t", func([16]byte) bool { return true }), map[Partition]int64{{"t", 0}: -1, {"t", 1}: -1, {"t", 2}: -1})
 		if _, visible := w.g.Committed(p); visible {
 			w.fail("%v of a deleted topic is visible", p)
 		}
@@ -380,7 +380,7 @@ func (w *world) removeAny() {
 func (w *world) expire() {
 	later := w.now
 	later.Wall += w.r.Int64N(2 * w.conf.Retention.Milliseconds())
-	e := w.g.Expire(later)
+	e := w.g.Expire(later, func(string) bool { return true })
 	gone := map[Partition]int64{}
 	for _, write := range e.Writes {
 		for _, r := range write.Records {

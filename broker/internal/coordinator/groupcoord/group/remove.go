@@ -108,14 +108,9 @@ func (g *Store) DeleteOffsets(at Instant, w Waiter, partitions []Partition) Effe
 	return s.Effects
 }
 
-// RemoveTopic removes the offsets of a topic that was deleted.
-func (g *Store) RemoveTopic(at Instant, topic string) Effects {
-	return g.RemoveTopicFunc(at, topic, func([16]byte) bool { return true })
-}
-
-// RemoveTopicFunc is like RemoveTopic, but removes only the offsets for whose topic id deleted returns true. Readers
-// stop seeing them at once, because a deletion is final whether or not the tombstones become durable.
-func (g *Store) RemoveTopicFunc(at Instant, topic string, deleted func(id [16]byte) bool) Effects {
+// RemoveTopic removes the offsets of a deleted topic: those for whose topic id deleted returns true. Readers stop
+// seeing them at once, because a deletion is final whether or not the tombstones become durable.
+func (g *Store) RemoveTopic(at Instant, topic string, deleted func(id [16]byte) bool) Effects {
 	var gone []Partition
 	for _, p := range g.knownIn(topic) {
 		e := g.offsets[topic][p.Number]
@@ -190,13 +185,9 @@ func (s *step) finishRemoval(r Removal, err *kerr.Error) {
 	s.done(r.Request, StoreError(err))
 }
 
-// Expire removes offsets that were kept long enough, and the group when nothing is left of it (KIP-211).
-func (g *Store) Expire(at Instant) Effects {
-	return g.ExpireFunc(at, func(string) bool { return true })
-}
-
-// ExpireFunc is like Expire, but removes only the offsets of topics for which mayExpire returns true.
-func (g *Store) ExpireFunc(at Instant, mayExpire func(topic string) bool) Effects {
+// Expire removes offsets that were kept long enough, in the topics for which mayExpire returns true, and the group when
+// nothing is left of it (KIP-211).
+func (g *Store) Expire(at Instant, mayExpire func(topic string) bool) Effects {
 	s := step{Instant: at}
 	if g.deleting {
 		return s.Effects

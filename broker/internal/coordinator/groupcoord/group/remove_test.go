@@ -12,7 +12,7 @@ func TestRemovalsDoNotCopyOtherOffsets(t *testing.T) {
 			g.place(Partition{Topic: fmt.Sprint("t", i)}, Offset{}, 1)
 		}
 		return testing.AllocsPerRun(3, func() {
-			g.RemoveTopic(Instant{}, "other")
+			g.RemoveTopic(Instant{}, "other", func([16]byte) bool { return true })
 			g.DeleteOffsets(Instant{}, nil, []Partition{{Topic: "other"}})
 		})
 	}
@@ -31,7 +31,7 @@ func TestRemovingATopicSparesItsSuccessor(t *testing.T) {
 	g.CommitTxn(Instant{}, nil, &TxnCommit{Commit: commit(1, later)})
 	g.Stored(Instant{}, 2, nil)
 
-	e := g.RemoveTopicFunc(Instant{}, "t", func(id [16]byte) bool { return id == earlier })
+	e := g.RemoveTopic(Instant{}, "t", func(id [16]byte) bool { return id == earlier })
 	if o, visible := g.Committed(p); visible || len(e.Writes) > 0 {
 		t.Errorf("after the removal the offset is %+v, with the writes %v", o, e.Writes)
 	}

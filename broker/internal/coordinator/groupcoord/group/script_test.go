@@ -213,11 +213,11 @@ func (p *player) playMore(verb, who string, plain []string, a args) {
 			p.show(p.g.DeleteOffsets(p.now, who, []Partition{at}))
 		}
 	case "remove-topic":
-		p.show(p.g.RemoveTopic(p.now, who))
+		p.show(p.g.RemoveTopic(p.now, who, func([16]byte) bool { return true }))
 	case "unload":
 		p.show(p.g.Unload(p.now))
 	case "expire":
-		p.show(p.g.Expire(p.now))
+		p.show(p.g.Expire(p.now, func(string) bool { return true }))
 	default:
 		p.t.Fatalf("unknown word %q", verb)
 	}

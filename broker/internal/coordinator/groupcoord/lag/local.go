@@ -33,7 +33,9 @@ func endIsUnknown(p *replica.Partition) bool { return p.Log.Err() != nil && p.En
 func (local) header(ctx context.Context, at Position) ([]byte, error) {
 	ctx, cancel := context.WithTimeout(ctx, loadTime)
 	defer cancel()
-	slice, err := wholelog.Waiting(ctx, at.Partition).Read(at.Offset, batch.HeaderSize, log.ToHighWatermark, false)
+	slice, err := wholelog.Waiting(ctx, at.Partition).Fetch(log.FetchRequest{
+		Offset: at.Offset, MaxBytes: batch.HeaderSize, Limit: log.ToHighWatermark,
+	})
 	defer slice.Release()
 	if err != nil || slice.Size == 0 {
 		return nil, err

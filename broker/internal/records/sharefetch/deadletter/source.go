@@ -65,7 +65,7 @@ func (c *cursor) load(offset int64) error {
 	}
 	c.end, c.more, c.unusable = offset+1, false, ""
 	// A new leader's high watermark can be below records that were committed and delivered.
-	slice, err := c.log.Read(offset, 1, log.ToLogEnd, true)
+	slice, err := c.log.Fetch(log.FetchRequest{Offset: offset, MaxBytes: 1, Limit: log.ToLogEnd, MinOne: true})
 	if errors.Is(err, log.ErrOffsetOutOfRange) || err == nil && slice.Size == 0 {
 		return nil
 	}
