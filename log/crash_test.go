@@ -121,7 +121,7 @@ func (m *crashModel) step() {
 		m.open(true)
 	case n < 99:
 		m.epoch++
-		must(m.t, m.l.AssignEpoch(m.epoch, m.l.EndOffset()))
+		mustAssign(m.t, m.l, m.epoch, m.l.EndOffset())
 	default:
 		m.check(m.l)
 	}
@@ -256,8 +256,8 @@ func (m *crashModel) checkProducers(l *Log, lastOf map[int64]batch.Header) {
 		}
 	}
 	for id, h := range lastOf {
-		if last, ok := known[id]; !ok || last != h.LastSequence() {
-			m.t.Fatalf("producer %d: last sequence %d known %v, the log has %d", id, last, ok, h.LastSequence())
+		if last, ok := known[id]; !ok || last != batch.AddSequence(h.BaseSequence, h.LastDelta) {
+			m.t.Fatalf("producer %d: last sequence %d known %v, the log has %d", id, last, ok, batch.AddSequence(h.BaseSequence, h.LastDelta))
 		}
 	}
 }

@@ -70,7 +70,7 @@ func TestReadEndsBeforeAWrongOffset(t *testing.T) {
 				end, err := consumeInOrder(t, l, 0, maxBytes)
 				// A segment whose last batches cannot be indexed is refused as a whole.
 				refused := end == 0 && !(*l.list.Load())[0].loaded.Load()
-				if err != nil && (end != 3*n && !refused || l.CheckDamage() == nil) {
+				if err != nil && (end != 3*n && !refused || scrubSuspect(l) == nil) {
 					t.Errorf("batch %d, bit %d, %d bytes: reading ends at offset %d: %v", n, bit, maxBytes, end, err)
 				}
 			}
@@ -111,7 +111,7 @@ func TestCompactionStopsAtAWrongOffset(t *testing.T) {
 	must(t, err)
 	_, err = file.WriteAt([]byte{0x10}, 6)
 	must(t, errors.Join(err, file.Close()))
-	if _, err := m.l.Clean(t.Context(), m.options()); !errors.Is(err, batch.ErrCorrupt) || m.l.CheckDamage() == nil {
+	if _, err := m.l.Clean(t.Context(), m.options()); !errors.Is(err, batch.ErrCorrupt) || scrubSuspect(m.l) == nil {
 		t.Fatalf("the damage is not reported: %v", err)
 	}
 }

@@ -35,7 +35,8 @@ type suspicion struct {
 }
 
 // OnDamage sets the function that is called whenever a read, Verify or compaction meets what looks like damage. It may
-// be called with locks held, so it must neither wait nor use the log. CheckDamage tells whether the damage is real.
+// be called with locks held, so it must neither wait nor use the log. A Scrub of the Suspect tells whether
+// the damage is real.
 func (l *Log) OnDamage(report func()) {
 	l.damage.suspicion.report.Store(&report)
 	if l.damage.suspicion.segment.Load() != nil {
@@ -86,19 +87,4 @@ func (l *Log) Verify(offset int64, maxBytes int) error {
 func (l *Log) Suspect() (SegmentID, bool) {
 	s := l.damage.suspicion.segment.Load()
 	return SegmentID{s}, s != nil && slices.Contains(*l.list.Load(), s)
-}
-
-// CheckDamage reads the whole segment that Suspect returns, and returns its first damage, or nil. Appends and reads
-// continue meanwhile.
-func (l *Log) CheckDamage() *CorruptError {
-	id, ok := l.Suspect()
-	if !ok {
-		return nil
-	}
-	found, _ := l.Scrub(id, ScrubOptions{Cached: true}) // a failure proves nothing
-	if len(found.Damage) == 0 {
-		l.damage.suspicion.segment.CompareAndSwap(id.segment, nil)
-		return nil
-	}
-	return &found.Damage[0].CorruptError
 }

@@ -80,17 +80,6 @@ func TestFetchIsOfOneMoment(t *testing.T) {
 	}
 }
 
-func TestAbortedForRefusesADeletedSegment(t *testing.T) {
-	l := abortedLog(t, false)
-	slice, err := l.Fetch(FetchRequest{Offset: 0, MaxBytes: 1, Limit: ToLastStable, MinOne: true})
-	must(t, err)
-	defer slice.Release()
-	must(t, l.AdvanceStart(3))
-	if aborted, err := l.AbortedFor(0, &slice.Slice); !errors.Is(err, ErrSegmentChanged) {
-		t.Errorf("got %v and the error %v, want ErrSegmentChanged", aborted, err)
-	}
-}
-
 // A reader at the end meets appends, rolls and markers.
 func TestFetchAtTheEndAgreesWithItsWatermarks(t *testing.T) {
 	const transactions = 300

@@ -135,22 +135,8 @@ func decodeEpochs(b []byte) (epochList, error) {
 // Epochs returns the leader epochs in ascending order. The first ones may end below the log start.
 func (l *Log) Epochs() []EpochStart { return append([]EpochStart(nil), l.epochs()...) }
 
-// AssignEpoch records that offsets from start on are written under epoch, unless that is not newer than the latest. The
-// entry becomes durable before any record of the epoch does.
-func (l *Log) AssignEpoch(epoch int32, start int64) error {
-	l.mu.Lock()
-	err := l.writable()
-	if err == nil {
-		err = l.assignEpoch(epoch, start)
-	}
-	l.mu.Unlock()
-	if err == nil {
-		l.markDirty()
-	}
-	return err
-}
-
-// assignEpoch is AssignEpoch with Log.mu held.
+// assignEpoch records that offsets from start on are written under epoch, unless that is not newer than the latest. The
+// entry becomes durable before any record of the epoch does. Log.mu must be held.
 func (l *Log) assignEpoch(epoch int32, start int64) error {
 	before := l.epochs()
 	list, changed := before.assign(epoch, start)

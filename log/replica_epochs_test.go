@@ -43,16 +43,16 @@ func TestEpochs(t *testing.T) {
 			t.Fatalf("%s: %v, want %v", name, got, want)
 		}
 	}
-	must(t, l.AssignEpoch(1, 0))
-	must(t, l.AssignEpoch(1, 50))
+	mustAssign(t, l, 1, 0)
+	mustAssign(t, l, 1, 50)
 	step("assigned twice", EpochStart{1, 0})
 	fill(t, l, 1)
-	must(t, l.AssignEpoch(4, 3))
-	must(t, l.AssignEpoch(2, 3))
-	must(t, l.AssignEpoch(6, 3))
+	mustAssign(t, l, 4, 3)
+	mustAssign(t, l, 2, 3)
+	mustAssign(t, l, 6, 3)
 	step("nothing was written under 4", EpochStart{1, 0}, EpochStart{6, 3})
 	fill(t, l, 2)
-	must(t, l.AssignEpoch(7, 9))
+	mustAssign(t, l, 7, 9)
 	must(t, l.Close())
 	b, err := vfs.ReadFile(o.FS, filepath.Join(o.Dir, epochFile), 100)
 	must(t, err)
@@ -61,7 +61,7 @@ func TestEpochs(t *testing.T) {
 	}
 	l = mustOpen(t, reopened(o, l, true))
 	step("above the end", EpochStart{1, 0}, EpochStart{6, 3})
-	must(t, l.AssignEpoch(7, 9))
+	mustAssign(t, l, 7, 9)
 	must(t, l.TruncateTo(20))
 	step("truncated above the end", EpochStart{1, 0}, EpochStart{6, 3})
 	must(t, l.TruncateTo(3))
@@ -117,4 +117,12 @@ func TestEmptyEpochCheckpoint(t *testing.T) {
 	if lines.has("not usable") {
 		t.Error("an empty checkpoint is reported as not usable")
 	}
+}
+
+// mustAssign begins an epoch as an append does, but without a record.
+func mustAssign(t *testing.T, l *Log, epoch int32, start int64) {
+	t.Helper()
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	must(t, l.assignEpoch(epoch, start))
 }

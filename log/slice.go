@@ -50,7 +50,7 @@ func (s *Slice) releaseFile() (held bool) {
 }
 
 // Detach reads the slice into memory and gives up its file, even after an error. Afterwards File is nil and Release is
-// not needed, but Log.AbortedFor still accepts the slice.
+// not needed.
 func (s *Slice) Detach() ([]byte, error) {
 	if s.File == nil {
 		return nil, nil

@@ -138,7 +138,7 @@ func TestTranscript(t *testing.T) {
 		{"sync again", func() { runSync(t, l) }},
 		{"append with a roll", func() { fill(t, l, 2) }},
 		{"sync after the roll", func() { runSync(t, l) }},
-		{"new epoch", func() { must(t, l.AssignEpoch(3, l.EndOffset())) }},
+		{"new epoch", func() { mustAssign(t, l, 3, l.EndOffset()) }},
 		{"truncate", func() { must(t, l.TruncateTo(9)) }},
 		{"advance the start", func() { must(t, l.AdvanceStart(l.HighWatermark())) }},
 		{"append after", func() { fill(t, l, 1) }},

@@ -50,22 +50,8 @@ func (l *Log) abortedIn(list segments, from, to int64) (out []AbortedTxn, err er
 	return out, nil
 }
 
-// AbortedFor returns the aborted transactions for a fetch at offset from that returns slice. As in Kafka, the end of
-// the range comes from the offset index, and may lie beyond the slice. The slice must end at or below the last stable
-// offset. If its segment has left the log since the read, the error is ErrSegmentChanged, which Fetch avoids.
-func (l *Log) AbortedFor(from int64, slice *Slice) ([]AbortedTxn, error) {
-	for {
-		list := l.list.Load()
-		if slice.seg != nil && !slices.Contains(*list, slice.seg) {
-			return nil, fmt.Errorf("%w: read offset %d of %s again", ErrSegmentChanged, from, l.Dir())
-		}
-		out, err := l.abortedFor(*list, from, slice)
-		if err == nil || !l.changedSince(list) {
-			return out, err
-		}
-	}
-}
-
+// abortedFor returns the aborted transactions for a fetch at offset from that returns slice. As in Kafka, the end of
+// the range comes from the offset index, and may lie beyond the slice.
 func (l *Log) abortedFor(list segments, from int64, slice *Slice) ([]AbortedTxn, error) {
 	i := max(list.find(slice.Offset), 0)
 	s, end := list[i], l.EndOffset()

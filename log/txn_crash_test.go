@@ -155,11 +155,10 @@ func (m *crashModel) consume(l *Log, h *txnHistory) {
 	offset := l.StartOffset() + m.rng.Int64N(l.LastStable()-l.StartOffset()+1)
 	for offset < l.LastStable() {
 		s, err := l.Fetch(FetchRequest{
-			Offset: offset, MaxBytes: 1 + m.rng.IntN(1500), Limit: ToLastStable, MinOne: true,
+			Offset: offset, MaxBytes: 1 + m.rng.IntN(1500), Limit: ToLastStable, MinOne: true, Aborted: true,
 		})
 		must(m.t, err)
-		aborted, err := l.AbortedFor(offset, &s.Slice)
-		must(m.t, err)
+		aborted := s.Aborted
 		slices.SortFunc(aborted, func(a, b AbortedTxn) int { return int(a.FirstOffset - b.FirstOffset) })
 		b := content(m.t, &s.Slice)
 		s.Release()

@@ -51,7 +51,7 @@ func addCommands(root *cobra.Command, s streams) {
 		Example: `  gregor data log verify /var/lib/gregor
   gregor data import --from /var/lib/kafka --dry-run`,
 	})
-	repairCommand := repair.CommandWithSettings(t, &brokerSettings{streams: s})
+	repairCommand := repair.Command(t, &brokerSettings{streams: s})
 
 	addGroup(root, "Run a broker:",
 		serveCommand(s), explain.Command(t), repairCommand, backupCommand, mirror.Command(t), dataCommand)

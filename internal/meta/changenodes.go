@@ -1,7 +1,6 @@
 package meta
 
 import (
-	"encoding/json"
 	"fmt"
 	"strings"
 )
@@ -80,9 +79,6 @@ func EncodeISRChange(partitions []TopicPartition) []byte { return encodePartitio
 // DecodeISRChange reads /isr_change_notification/isr_change_<n>.
 func DecodeISRChange(b []byte) ([]TopicPartition, error) { return decodePartitions("isr change", b) }
 
-// EncodePreferredElection writes /admin/preferred_replica_election.
-func EncodePreferredElection(partitions []TopicPartition) []byte { return encodePartitions(partitions) }
-
 // DecodePreferredElection reads /admin/preferred_replica_election: partitions that are to be led by their preferred replicas.
 func DecodePreferredElection(b []byte) ([]TopicPartition, error) {
 	return decodePartitions("preferred replica election", b)
@@ -155,66 +151,5 @@ func DecodeLogDirEvent(b []byte) (LogDirEvent, error) {
 	return n, nil
 }
 
-// FeatureNode is /feature: the finalized features of the cluster (KIP-584).
-type FeatureNode struct {
-	Version int // 1: levels have a minimum; 2, from Kafka 3.3 on: they do not
-	Enabled bool
-	// Levels are the finalized levels by the features' names, never nil after decoding.
-	Levels map[string]FeatureLevels
-}
-
-// FeatureLevels are the finalized levels of one feature. Min is 0 in version 2.
-type FeatureLevels struct {
-	Min int16 `json:"min_version_level"`
-	Max int16 `json:"max_version_level"`
-}
-
-type featureJSON[L any] struct {
-	Features map[string]L `json:"features"`
-	Version  int          `json:"version"`
-	Status   int          `json:"status"`
-}
-
-// Encode writes the node as Kafka does; anything but version 1 is version 2.
-func (n FeatureNode) Encode() []byte {
-	status := 0
-	if n.Enabled {
-		status = 1
-	}
-	if n.Version == 1 {
-		j := featureJSON[FeatureLevels]{Features: n.Levels, Version: 1, Status: status}
-		if j.Features == nil {
-			j.Features = map[string]FeatureLevels{}
-		}
-		return encode(j)
-	}
-	j := featureJSON[int16]{Features: map[string]int16{}, Version: 2, Status: status}
-	for name, l := range n.Levels {
-		j.Features[name] = l.Max
-	}
-	return encode(j)
-}
-
-// DecodeFeature reads a FeatureNode of version 1 or 2.
-func DecodeFeature(b []byte) (FeatureNode, error) {
-	var j featureJSON[json.RawMessage]
-	if err := decode("features", b, &j); err != nil {
-		return FeatureNode{}, err
-	}
-	if j.Version != 1 && j.Version != 2 || j.Status != 0 && j.Status != 1 {
-		return FeatureNode{}, fmt.Errorf("%w: features: version %d, status %d", ErrBadNode, j.Version, j.Status)
-	}
-	n := FeatureNode{Version: j.Version, Enabled: j.Status == 1, Levels: map[string]FeatureLevels{}}
-	for name, raw := range j.Features {
-		var l FeatureLevels
-		var into any = &l.Max
-		if n.Version == 1 {
-			into = &l
-		}
-		if err := decode("feature "+name, raw, into); err != nil {
-			return FeatureNode{}, err
-		}
-		n.Levels[name] = l
-	}
-	return n, nil
-}
+// NoFeatures is /feature as Kafka 3.3 and later write it for a cluster without finalized features (KIP-584).
+const NoFeatures = `{"features":{},"version":2,"status":1}`

@@ -19,19 +19,12 @@ func TestChangeNodesAsKafka(t *testing.T) {
 			func(b []byte) (any, error) { return DecodeConfigChange(b) }, `{"version":2,"entity_path":"users/a%20b"}`},
 		{"isr change", []TopicPartition{{"t", 0}, {"u", 1}}, EncodeISRChange([]TopicPartition{{"t", 0}, {"u", 1}}),
 			func(b []byte) (any, error) { return DecodeISRChange(b) }, `{"version":1,"partitions":[{"topic":"t","partition":0},{"topic":"u","partition":1}]}`},
-		{"election", []TopicPartition{{"t", 0}}, EncodePreferredElection([]TopicPartition{{"t", 0}}),
+		{"election", []TopicPartition{{"t", 0}}, encodePartitions([]TopicPartition{{"t", 0}}),
 			func(b []byte) (any, error) { return DecodePreferredElection(b) }, `{"version":1,"partitions":[{"topic":"t","partition":0}]}`},
 		{"reassignment", []Reassignment{{"t", 0, []int32{2, 1}}}, EncodeReassignment([]Reassignment{{"t", 0, []int32{2, 1}}}),
 			func(b []byte) (any, error) { return DecodeReassignment(b) }, `{"version":1,"partitions":[{"topic":"t","partition":0,"replicas":[2,1]}]}`},
 		{"log directory event", LogDirEvent{1, 3, LogDirFailure}, LogDirEvent{Broker: 3}.Encode(),
 			func(b []byte) (any, error) { return DecodeLogDirEvent(b) }, `{"version":1,"broker":3,"event":1}`},
-		{"features", FeatureNode{2, true, map[string]FeatureLevels{}}, FeatureNode{Version: 2, Enabled: true}.Encode(),
-			func(b []byte) (any, error) { return DecodeFeature(b) }, `{"features":{},"version":2,"status":1}`},
-		{"features of version 1", FeatureNode{1, false, map[string]FeatureLevels{"f": {1, 2}}}, FeatureNode{1, false, map[string]FeatureLevels{"f": {1, 2}}}.Encode(),
-			func(b []byte) (any, error) { return DecodeFeature(b) },
-			`{"features":{"f":{"min_version_level":1,"max_version_level":2}},"version":1,"status":0}`},
-		{"features of version 2", FeatureNode{2, true, map[string]FeatureLevels{"f": {0, 2}}}, FeatureNode{2, true, map[string]FeatureLevels{"f": {0, 2}}}.Encode(),
-			func(b []byte) (any, error) { return DecodeFeature(b) }, `{"features":{"f":2},"version":2,"status":1}`},
 	} {
 		if string(tc.bytes) != tc.want {
 			t.Errorf("%s\n got %s\nwant %s", tc.name, tc.bytes, tc.want)
@@ -55,7 +48,6 @@ func TestBadChangeNodes(t *testing.T) {
 		"election":      func(b []byte) error { _, err := DecodePreferredElection(b); return err },
 		"reassignment":  func(b []byte) error { _, err := DecodeReassignment(b); return err },
 		"event":         func(b []byte) error { _, err := DecodeLogDirEvent(b); return err },
-		"features":      func(b []byte) error { _, err := DecodeFeature(b); return err },
 	}
 	for name, texts := range map[string][]string{
 		"config change": {"", "{", `{"version":3,"entity_path":"topics/a"}`, `{"version":2}`, `{"version":2,"entity_path":"topics"}`, `{"version":2,"entity_path":"/a"}`,
@@ -64,7 +56,6 @@ func TestBadChangeNodes(t *testing.T) {
 		"election":     {"[]", `{"version":1,"partitions":{}}`},
 		"reassignment": {"{", `{"version":1,"partitions":[{"topic":"a","partition":-1,"replicas":[1]}]}`, `{"version":1,"partitions":[{"replicas":[1]}]}`},
 		"event":        {"", `{"version":1,"broker":1,"event":2}`, `{"version":1,"broker":-1,"event":1}`},
-		"features":     {"", `{"version":3,"status":1}`, `{"version":2,"status":2}`, `{"version":2,"status":1,"features":{"f":{}}}`, `{"version":1,"status":1,"features":{"f":1}}`},
 	} {
 		for _, text := range texts {
 			if err := decoders[name]([]byte(text)); !errors.Is(err, ErrBadNode) {
@@ -79,7 +70,6 @@ func FuzzChangeNodes(f *testing.F) {
 	for _, text := range []string{
 		`{"version":2,"entity_path":"topics/t1"}`, `{"version":1,"entity_type":"topics","entity_name":"T"}`, `{"version":1,"broker":3,"event":1}`,
 		`{"version":1,"partitions":[{"topic":"t","partition":0,"replicas":[2,1]}]}`, `{"version":1,"partitions":[{"topic":"t","partition":0}]}`,
-		`{"features":{"f":{"min_version_level":1,"max_version_level":2}},"version":1,"status":0}`, `{"features":{"f":2},"version":2,"status":1}`,
 	} {
 		f.Add([]byte(text))
 	}
@@ -91,16 +81,13 @@ func FuzzChangeNodes(f *testing.F) {
 			again(t, EncodeISRChange(n), DecodeISRChange, EncodeISRChange)
 		}
 		if n, err := DecodePreferredElection(b); err == nil {
-			again(t, EncodePreferredElection(n), DecodePreferredElection, EncodePreferredElection)
+			again(t, encodePartitions(n), DecodePreferredElection, encodePartitions)
 		}
 		if n, err := DecodeReassignment(b); err == nil {
 			again(t, EncodeReassignment(n), DecodeReassignment, EncodeReassignment)
 		}
 		if n, err := DecodeLogDirEvent(b); err == nil {
 			again(t, n.Encode(), DecodeLogDirEvent, LogDirEvent.Encode)
-		}
-		if n, err := DecodeFeature(b); err == nil {
-			again(t, n.Encode(), DecodeFeature, FeatureNode.Encode)
 		}
 	})
 }

@@ -26,7 +26,6 @@ const (
 // The limits on schemas and records.
 const (
 	MaxSize        = limit.Size    // bytes of one schema
-	MaxDepth       = limit.Depth   // levels of brackets
 	MaxReferences  = 1000          // direct and indirect references
 	MaxTotalSize   = 8 << 20       // bytes of a schema with its references
 	MaxDecodedSize = limit.Decoded // bytes of a record as JSON

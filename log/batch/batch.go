@@ -83,9 +83,6 @@ func (h *Header) DeleteHorizon() (ms int64, ok bool) {
 	return h.BaseTimestamp, h.Attributes&AttrDeleteHorizon != 0
 }
 
-// LastSequence is the sequence number of the last record; sequences wrap from 2147483647 to 0.
-func (h *Header) LastSequence() int32 { return AddSequence(h.BaseSequence, h.LastDelta) }
-
 // ResetProducerID is the producer id of the reset marker, an ABORT marker at which a log forgets all earlier producers.
 // Two clusters hand out the same ids, so a local producer would otherwise inherit the state of a copied one.
 const ResetProducerID = 1 << 62

@@ -231,7 +231,7 @@ func TestRetained(t *testing.T) {
 		t.Errorf("%s, want %s", got, want)
 	}
 	h, err := batch.ReadHeader(out[0])
-	if err != nil || h.ProducerID != 1 || h.ProducerEpoch != 3 || h.LastSequence() != 10 || h.BaseTimestamp != -1 || h.MaxTimestamp != 1002 || h.Count != 0 {
+	if err != nil || h.ProducerID != 1 || h.ProducerEpoch != 3 || h.BaseSequence+h.LastDelta != 10 || h.BaseTimestamp != -1 || h.MaxTimestamp != 1002 || h.Count != 0 {
 		t.Errorf("empty batch %+v, %v", h, err)
 	}
 	if f.Stats().RecordsInvalid != 1 {

@@ -25,7 +25,7 @@ func startCommitLog(t *testing.T, d *Dir) {
 		appendOne(t, p.Log())
 	}
 	synctest.Wait()
-	if d.CommitStats().CommitLog.Size == 0 {
+	if commitStats(d).CommitLog.Size == 0 {
 		t.Fatal("small appends have not created the commit log")
 	}
 }
@@ -127,14 +127,14 @@ func TestBusyPartitionWritesSmallAppendsOnce(t *testing.T) {
 		p := d.Partitions()[0]
 		// round appends a batch, and returns the number of writes to the commit log.
 		round := func(size int) uint64 {
-			before := d.CommitStats().CommitLog.Writes
+			before := commitStats(d).CommitLog.Writes
 			appendDeferred(t, p, size)
 			p.Log().Commit(false)
 			synctest.Wait()
 			if l := p.Log(); l.HighWatermark() != l.EndOffset() {
 				t.Fatalf("%d of %d records are acknowledged", l.HighWatermark(), l.EndOffset())
 			}
-			return d.CommitStats().CommitLog.Writes - before
+			return commitStats(d).CommitLog.Writes - before
 		}
 		for range 2 {
 			round(bulkBytes)

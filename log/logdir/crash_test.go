@@ -43,7 +43,7 @@ func serial(fsys *faultfs.FS) Options {
 // reopen opens a disk after a cut; it must always open.
 func reopen(t *testing.T, disk *crashfs.FS) *Dir {
 	t.Helper()
-	d, err := Open(fakeOptions(disk))
+	d, err := openDir(fakeOptions(disk))
 	if err != nil {
 		t.Fatalf("after a cut: %v", err)
 	}
@@ -171,11 +171,11 @@ func TestCrashInCheckpointAndClose(t *testing.T) {
 			if l.opts.RecoveryPoint > l.end {
 				t.Fatalf("recovery point %d, but %d records", l.opts.RecoveryPoint, l.end)
 			}
-			if l.opts.Clean != e.WasClean() || e.WasClean() && (l.end != 5 || l.opts.RecoveryPoint != 5) {
+			if l.opts.Clean != e.clean || e.clean && (l.end != 5 || l.opts.RecoveryPoint != 5) {
 				t.Fatalf("clean with %d records, recovery point %d; want 5", l.end, l.opts.RecoveryPoint)
 			}
 		}
-		if e.WasClean() {
+		if e.clean {
 			clean++
 		}
 		e.Abandon()
@@ -189,7 +189,7 @@ func reopenedClean(t *testing.T, disk *crashfs.FS) bool {
 	t.Helper()
 	e := reopen(t, disk)
 	defer e.Abandon()
-	return e.WasClean()
+	return e.clean
 }
 
 // TestMarkerIsGoneBeforeAnythingIsWritten cuts from the open of a clean directory on.
@@ -202,7 +202,7 @@ func TestMarkerIsGoneBeforeAnythingIsWritten(t *testing.T) {
 	o := serial(fsys)
 	o.ClusterID = "" // nothing to write: the marker's removal must be durable by itself
 	d = mustOpen(t, o)
-	if !d.WasClean() {
+	if !d.clean {
 		t.Fatal("a clean stop was not seen")
 	}
 	rng := rand.New(rand.NewPCG(3, 4))

@@ -118,8 +118,13 @@ func TestWrongBitBelowTheRecoveryPointIsLeftToScrubbing(t *testing.T) {
 		defer set.Abandon()
 		p, _ := set.Get(h.plain.tp)
 		h.must(p.Err())
-		if damage := p.Log().CheckDamage(); damage == nil || p.Log().EndOffset() != 2 {
-			t.Errorf("the log ends at %d, and its damage is %v", p.Log().EndOffset(), damage)
+		id, suspected := p.Log().Suspect()
+		if !suspected {
+			t.Fatal("no segment is suspected")
+		}
+		found, err := p.Log().Scrub(id, log.ScrubOptions{Cached: true})
+		if len(found.Damage) == 0 || p.Log().EndOffset() != 2 {
+			t.Errorf("the log ends at %d, and its damage is %v: %v", p.Log().EndOffset(), found.Damage, err)
 		}
 	})
 }

@@ -1,7 +1,6 @@
 package logdir
 
 import (
-	"context"
 	"errors"
 	"fmt"
 	"io"
@@ -75,28 +74,6 @@ type Dir struct {
 		closed     bool
 		calls      sync.WaitGroup // changes in progress
 	}
-}
-
-// Open takes the directory and opens all logs in it.
-func Open(opts Options) (*Dir, error) {
-	d, err := claim(opts)
-	if err != nil {
-		return nil, err
-	}
-	if err = d.format(); err == nil && d.opts.Locked != nil {
-		err = d.opts.Locked(d)
-	}
-	if err == nil {
-		err = d.openLogs()
-	}
-	if err != nil {
-		d.release()
-		return nil, advise(err)
-	}
-	for _, f := range d.futures {
-		d.opts.Logger.Warn("directory is left alone: it is the copy of a partition that was to be moved", "dir", f.dir)
-	}
-	return d, nil
 }
 
 // futureDir is a directory with the suffix -future.
@@ -364,18 +341,6 @@ func (d *Dir) BrokerID() int32 { return d.id.BrokerID }
 // ClusterID: see BrokerID.
 func (d *Dir) ClusterID() string { return d.id.ClusterID }
 
-// WasClean says that the last stop was clean.
-func (d *Dir) WasClean() bool { return d.clean }
-
-// CommitStats returns the counters of the Dir's own committer and of its commit log, zeros if the committer was handed
-// in.
-func (d *Dir) CommitStats() commit.Stats {
-	if d.ownCommit == nil {
-		return commit.Stats{}
-	}
-	return d.ownCommit.Stats().Plus(d.commitLogStats())
-}
-
 // Get finds a partition.
 func (d *Dir) Get(tp TopicPartition) (*Partition, bool) {
 	d.mu.RLock()
@@ -405,8 +370,6 @@ func (d *Dir) begin() error {
 }
 
 func (d *Dir) end() { d.mu.calls.Done() }
-
-var _ interface{ Flush(context.Context) error } = (*commit.Committer)(nil)
 
 // syncAtStart makes the files that Open has found durable. A directory that was just unpacked or copied may be only in
 // the page cache, although its checkpoints call it synced, and no later sync would cover its old segments. Nothing in

@@ -20,7 +20,7 @@ import (
 func TestDirectoryInUse(t *testing.T) {
 	fsys := crashfs.New()
 	d := mustOpen(t, fakeOptions(fsys))
-	_, err := Open(fakeOptions(fsys))
+	_, err := openDir(fakeOptions(fsys))
 	wantIs(t, err, ErrInUse)
 	if !strings.Contains(err.Error(), testDir) {
 		t.Errorf("%q does not name the directory", err)
@@ -73,7 +73,7 @@ func TestOpenErrors(t *testing.T) {
 			disk := crashfs.New()
 			f := faultfs.New(disk)
 			tc.setup(t, f)
-			_, err := Open(fakeOptions(f))
+			_, err := openDir(fakeOptions(f))
 			if err == nil || tc.want != nil && !errors.Is(err, tc.want) || !strings.Contains(err.Error(), tc.says) {
 				t.Errorf("error is %v, want %v with %q", err, tc.want, tc.says)
 			}
@@ -107,7 +107,7 @@ func TestWhatIsInTheDirectory(t *testing.T) {
 			t.Errorf("partitions are %q", got)
 		}
 		a, _ := d.Get(TopicPartition{"a", 0})
-		if a.TopicID() != [16]byte{9} || a.CheckpointedHighWatermark() != 1 || a.Log() != nil {
+		if a.TopicID() != [16]byte{9} || a.hw != 1 || a.Log() != nil {
 			t.Errorf("a-0 is %+v", a)
 		}
 		if l := fake(t, d, "a", 0); l.opts.RecoveryPoint != 1 || l.opts.LogStart != -1 || l.opts.Config.SegmentBytes != 1 || l.opts.Clean {
@@ -127,8 +127,9 @@ func TestWhatIsInTheDirectory(t *testing.T) {
 		if _, err := fsys.Stat(filepath.Join(testDir, name)); err != nil {
 			t.Errorf("%s is gone", name)
 		}
-		if strings.Contains(out.String(), name) == (name == "file-7") {
-			t.Errorf("%s in the report: want it unless it is a file\n%s", name, out.String())
+		silent := name == "file-7" || strings.HasSuffix(name, "-future") // the Set decides about a copy
+		if strings.Contains(out.String(), name) == silent {
+			t.Errorf("%s in the report: want it unless it is a file or a copy\n%s", name, out.String())
 		}
 	}
 	if _, err := fsys.Stat(filepath.Join(testDir, "a-0."+id+"-delete")); err == nil {
@@ -156,7 +157,7 @@ func TestOfflinePartition(t *testing.T) {
 	must(t, d.Close())
 	remove()
 	d = mustOpen(t, fakeOptions(f))
-	if d.WasClean() {
+	if d.clean {
 		t.Error("a partition that was never checked counts as closed well")
 	}
 	if l := fake(t, d, "a", 1); l.opts.RecoveryPoint != 1 {
@@ -183,7 +184,7 @@ func TestCloseErrorLeavesNoMarker(t *testing.T) {
 		t.Error("the other log was not closed")
 	}
 	d = mustOpen(t, fakeOptions(fsys))
-	if d.WasClean() {
+	if d.clean {
 		t.Error("the next start believes in a clean stop")
 	}
 	must(t, d.Close())
@@ -302,26 +303,26 @@ func TestLockedComesBeforeTheLogs(t *testing.T) {
 	must(t, d.Close())
 	refuse := errors.New("no")
 	opened := false
-	o := fakeOptions(fsys)
+	o := SetOptions{Options: fakeOptions(fsys), Dirs: []string{testDir}}
 	o.open = func(lo log.Options) (store, error) {
 		opened = true
 		return openFake(lo)
 	}
-	o.Locked = func(d *Dir) error {
-		if d.ClusterID() != "abc" || d.BrokerID() != 1 || d.Path() != testDir || opened {
+	o.Locked = func(s *Set) error {
+		if d := s.first(); d.ClusterID() != "abc" || d.BrokerID() != 1 || d.Path() != testDir || opened {
 			t.Errorf("cluster %s, broker %d, path %s, logs opened %v", d.ClusterID(), d.BrokerID(), d.Path(), opened)
 		}
-		_, err := Open(fakeOptions(fsys))
+		_, err := openDir(fakeOptions(fsys))
 		wantIs(t, err, ErrInUse)
 		return refuse
 	}
-	_, err := Open(o)
+	_, err := OpenSet(o)
 	wantIs(t, err, refuse)
 	if opened || len(fsys.OpenFiles()) != 0 {
 		t.Errorf("after the refusal: logs opened %v, files open %v", opened, fsys.OpenFiles())
 	}
 	d = mustOpen(t, fakeOptions(fsys))
-	if !d.WasClean() {
+	if !d.clean {
 		t.Error("the refused start cost the clean stop")
 	}
 	must(t, d.Close())

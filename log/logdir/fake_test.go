@@ -144,7 +144,7 @@ func fakeOptions(fsys vfs.FS) Options {
 
 func mustOpen(t *testing.T, o Options) *Dir {
 	t.Helper()
-	d, err := Open(o)
+	d, err := openDir(o)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -197,3 +197,21 @@ func names(d *Dir) string {
 	}
 	return strings.TrimSpace(b.String())
 }
+
+// openDir opens one directory without a Set around it.
+func openDir(o Options) (*Dir, error) {
+	d, err := claim(o)
+	if err != nil {
+		return nil, err
+	}
+	if err = d.format(); err == nil {
+		err = d.openLogs()
+	}
+	if err != nil {
+		d.release()
+		return nil, advise(err)
+	}
+	return d, nil
+}
+
+func commitStats(d *Dir) commit.Stats { return d.ownCommit.Stats().Plus(d.commitLogStats()) }

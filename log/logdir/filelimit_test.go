@@ -56,8 +56,8 @@ func TestMorePartitionsThanFiles(t *testing.T) {
 			must(t, stop(d))
 			d = mustOpen(t, o)
 		}
-		if !d.WasClean() || len(d.Partitions()) != 200 {
-			t.Errorf("clean: %v, %d partitions", d.WasClean(), len(d.Partitions()))
+		if !d.clean || len(d.Partitions()) != 200 {
+			t.Errorf("clean: %v, %d partitions", d.clean, len(d.Partitions()))
 		}
 		must(t, d.Close())
 		if waited := time.Since(start); waited > 0 {

@@ -264,7 +264,7 @@ func TestLossIsRememberedUntilItIsAccepted(t *testing.T) {
 			t.Fatalf("start %d: %d records are missing, want %d", i, got, want)
 		}
 		if i == 1 {
-			f.partition().AcceptLoss()
+			must(t, f.partition().Log().AcceptLosses())
 		}
 		must(t, f.set.Close())
 	}

@@ -47,7 +47,7 @@ func (s *Set) openLateDirs() (opened bool) {
 // openLate does for member i what OpenSet does for all.
 func (s *Set) openLate(i int, path string) (err error) {
 	o := s.opts.Options
-	o.Dir, o.BrokerID, o.ClusterID, o.Locked = path, s.BrokerID(), s.ClusterID(), nil
+	o.Dir, o.BrokerID, o.ClusterID = path, s.BrokerID(), s.ClusterID()
 	o.Parallel = int(s.first().limit.Load())
 	d, err := claim(o)
 	if err != nil {

@@ -11,7 +11,7 @@ import (
 )
 
 // MissingRecords returns how many records a replicated log has lost at its end. [log.Log.Losses] names them, and those
-// that it has lost elsewhere. Until AcceptLoss, a restart finds the same.
+// that it has lost elsewhere. Until [log.Log.AcceptLosses], a restart finds the same.
 func (p *Partition) MissingRecords() (missing int64) {
 	if l := p.Log(); l != nil {
 		for _, m := range l.Losses() {
@@ -19,14 +19,6 @@ func (p *Partition) MissingRecords() (missing int64) {
 		}
 	}
 	return missing
-}
-
-// AcceptLoss is [log.Log.AcceptLosses], for a replica that is no longer relied on to have those records. If that
-// fails, the losses stay.
-func (p *Partition) AcceptLoss() {
-	if l := p.Log(); l != nil {
-		_ = l.AcceptLosses()
-	}
 }
 
 // Incomplete returns the partitions whose logs have losses, sorted by topic and number.

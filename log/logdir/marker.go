@@ -21,7 +21,7 @@ type marker struct {
 	BrokerEpoch int64 `json:"brokerEpoch"`
 }
 
-// lookForMarker notes whether the last stop was clean, which Options.Locked may ask. It leaves the marker in place.
+// lookForMarker notes whether the last stop was clean, which SetOptions.Locked may ask. It leaves the marker in place.
 func (d *Dir) lookForMarker() {
 	_, there, err := readIfThere(d.opts.FS, filepath.Join(d.opts.Dir, markerFile), maxMarkerSize)
 	// This release removes the commit log before it writes the marker. If no other broker has run, the marker is old.

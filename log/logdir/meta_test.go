@@ -86,7 +86,7 @@ func TestIdentity(t *testing.T) {
 			}
 			o := fakeOptions(fsys)
 			o.BrokerID, o.ClusterID = c.broker, c.cluster
-			d, err := Open(o)
+			d, err := openDir(o)
 			if c.wantErr != nil {
 				wantIs(t, err, ErrIdentity)
 				for _, part := range c.wantErr {

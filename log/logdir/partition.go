@@ -42,9 +42,6 @@ func (p *Partition) Dir() string { return p.dir }
 // TopicID is the id in partition.metadata, zeros if there is none that can be read.
 func (p *Partition) TopicID() [16]byte { return p.topicID }
 
-// CheckpointedHighWatermark is what replication-offset-checkpoint said at Open, 0 if nothing.
-func (p *Partition) CheckpointedHighWatermark() int64 { return p.hw }
-
 // Log is the partition's log, nil if it did not open. It is closed by the Dir.
 func (p *Partition) Log() *log.Log {
 	l, _ := p.store.(*log.Log)

@@ -128,7 +128,7 @@ func (w *world) delete(t *testing.T, tp TopicPartition) {
 // check opens the disk after the cut.
 func (c *cut) check(t *testing.T) {
 	t.Helper()
-	d, err := Open(Options{FS: c.disk, Dir: testDir, BrokerID: 1, ClusterID: "abc"})
+	d, err := openDir(Options{FS: c.disk, Dir: testDir, BrokerID: 1, ClusterID: "abc"})
 	if err != nil {
 		t.Fatalf("after a cut: %v", err)
 	}

@@ -58,7 +58,7 @@ func thousand() []Spec {
 // fillDir makes n partitions with a record each, synced.
 func fillDir(t testing.TB, dir string, specs []Spec) *Dir {
 	t.Helper()
-	d, err := Open(realOptions(dir))
+	d, err := openDir(realOptions(dir))
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -87,8 +87,8 @@ func TestRealLogs(t *testing.T) {
 	d.Abandon() // as killed
 	for _, clean := range []bool{false, true} {
 		d = mustOpen(t, realOptions(dir))
-		if d.WasClean() != clean || names(d) != "a-0 b-0" {
-			t.Fatalf("clean %v, partitions %s", d.WasClean(), names(d))
+		if d.clean != clean || names(d) != "a-0 b-0" {
+			t.Fatalf("clean %v, partitions %s", d.clean, names(d))
 		}
 		for _, p := range d.Partitions() {
 			if p.Err() != nil || p.Log().EndOffset() != 1 || p.TopicID() != spec(p.id.Topic, p.id.Partition).TopicID {
@@ -102,17 +102,17 @@ func TestRealLogs(t *testing.T) {
 func BenchmarkCreateThousand(b *testing.B) {
 	for b.Loop() {
 		b.StopTimer()
-		d, err := Open(realOptions(filepath.Join(b.TempDir(), "data")))
+		d, err := openDir(realOptions(filepath.Join(b.TempDir(), "data")))
 		if err != nil {
 			b.Fatal(err)
 		}
-		before := d.CommitStats()
+		before := commitStats(d)
 		b.StartTimer()
 		if _, err := d.Create(thousand()...); err != nil {
 			b.Fatal(err)
 		}
 		b.StopTimer()
-		after := d.CommitStats()
+		after := commitStats(d)
 		b.ReportMetric(float64(after.All.Count+after.File.Count-before.All.Count-before.File.Count), "syncs")
 		d.Abandon()
 		b.StartTimer()
@@ -139,13 +139,13 @@ func BenchmarkStart(b *testing.B) {
 			for b.Loop() {
 				start := time.Now()
 				var err error
-				if d, err = Open(realOptions(dir)); err != nil {
+				if d, err = openDir(realOptions(dir)); err != nil {
 					b.Fatal(err)
 				}
 				longest = max(longest, time.Since(start))
 				b.StopTimer()
-				if d.WasClean() != clean || len(d.Partitions()) != 1000 {
-					b.Fatalf("clean %v, %d partitions", d.WasClean(), len(d.Partitions()))
+				if d.clean != clean || len(d.Partitions()) != 1000 {
+					b.Fatalf("clean %v, %d partitions", d.clean, len(d.Partitions()))
 				}
 				stop()
 				b.StartTimer()

@@ -114,7 +114,7 @@ func (s *Set) claimAll() error {
 	id := s.addMembers()
 	for _, m := range s.members {
 		o := s.opts.Options
-		o.Dir, o.BrokerID, o.ClusterID, o.Locked = m.path, id.BrokerID, id.ClusterID, nil
+		o.Dir, o.BrokerID, o.ClusterID = m.path, id.BrokerID, id.ClusterID
 		var err error
 		if m.dir, err = claim(o); err == nil {
 			id = m.dir.id

@@ -93,9 +93,6 @@ type Quota struct {
 	Values map[string]float64
 }
 
-// ACLs, Credentials and Tokens are how many access control entries, SCRAM credentials and delegation tokens there are.
-func (m *Image) ACLs() int { return len(m.acls) }
-
 // Quotas are the client quotas, in the order of their entities.
 func (m *Image) Quotas() []Quota {
 	all := make([]Quota, 0, len(m.quotas))
@@ -104,12 +101,6 @@ func (m *Image) Quotas() []Quota {
 	}
 	return all
 }
-
-// Credentials: see ACLs.
-func (m *Image) Credentials() int { return len(m.scram) }
-
-// Tokens: see ACLs.
-func (m *Image) Tokens() int { return len(m.tokens) }
 
 // Apply takes over one record's value. Records of a metadata transaction (KIP-868) count when it ends; b is not kept but for those.
 func (m *Image) Apply(b []byte) error {

@@ -39,8 +39,8 @@ func TestSnapshotIsAsGoodAsTheLog(t *testing.T) {
 	if names := m.TopicNames(); !slices.Equal(names, []string{"a", "b"}) || len(m.Topic("a").Partitions) != 3 {
 		t.Errorf("topics %v", names)
 	}
-	if m.ACLs() != 1 || m.Credentials() != 1 || m.Tokens() != 0 {
-		t.Errorf("%d ACLs, %d credentials, %d tokens", m.ACLs(), m.Credentials(), m.Tokens())
+	if len(m.acls) != 1 || len(m.scram) != 1 || len(m.tokens) != 0 {
+		t.Errorf("%d ACLs, %d credentials, %d tokens", len(m.acls), len(m.scram), len(m.tokens))
 	}
 	if q := m.Quotas(); len(q) != 1 || *q[0].Entity["user"] != "u1" || q[0].Values["producer_byte_rate"] != 1024 || q[0].Values["consumer_byte_rate"] != 5 {
 		t.Errorf("quotas %+v", q)
@@ -59,8 +59,8 @@ func TestWriteKeepsWhatIsNotOurs(t *testing.T) {
 	}
 	st := mustRead(t, mem, "/d")
 	check(t, st, w)
-	if m := st.Image; m.ACLs() != 1 || len(m.Quotas()) != 1 || m.Credentials() != 1 {
-		t.Errorf("%d ACLs, quotas %v, %d credentials", m.ACLs(), m.Quotas(), m.Credentials())
+	if m := st.Image; len(m.acls) != 1 || len(m.Quotas()) != 1 || len(m.scram) != 1 {
+		t.Errorf("%d ACLs, quotas %v, %d credentials", len(m.acls), m.Quotas(), len(m.scram))
 	}
 	client := "c"
 	w.Quotas = []Quota{{map[string]*string{"user": nil, "client-id": &client}, map[string]float64{"request_percentage": 12.5}}}

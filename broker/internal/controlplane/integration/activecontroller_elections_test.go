@@ -46,7 +46,7 @@ func TestPreferredElectionByTool(t *testing.T) {
 		c := startOnZooKeeper(t, 2, []int32{0, 1})
 		c.reassign(nil, 1, 0)
 		c.waitForLeader(0, "first")
-		wanted := meta.EncodePreferredElection([]meta.TopicPartition{{Topic: "a"}, {Topic: "unknown"}})
+		wanted := []byte(`{"version":1,"partitions":[{"topic":"a","partition":0},{"topic":"unknown","partition":0}]}`)
 		c.change(meta.CreateOp(meta.PreferredElectionPath, wanted, meta.Persistent))
 		c.waitUntilGone(meta.PreferredElectionPath)
 		if leader := c.State("a", 0).Leader; leader != 1 {

@@ -187,7 +187,7 @@ func (c *Controller) createRoots(ctx context.Context) error {
 			meta.CreateOp(meta.ClusterIDPath, meta.EncodeClusterID(id), meta.Persistent),
 		}
 		if c.conf.Shared && c.isNew { // as Kafka does from 2.7 on; in a cluster of an older one it would be wrong
-			roots = append(roots, meta.CreateOp(meta.FeaturePath, meta.FeatureNode{Version: 2, Enabled: true}.Encode(), meta.Persistent))
+			roots = append(roots, meta.CreateOp(meta.FeaturePath, []byte(meta.NoFeatures), meta.Persistent))
 		}
 		for _, op := range roots {
 			_, _, err := c.tree.Get(ctx, op.Path())

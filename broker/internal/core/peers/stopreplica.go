@@ -42,7 +42,7 @@ func (r *StopReplicaRequest) AppendTo(dst []byte) []byte {
 	return dst
 }
 
-// UnsafeReadFrom implements kmsg.UnsafeReadFrom, by copying.
+// UnsafeReadFrom hides the embedded request's method, which would read the fields in the wrong order.
 func (r *StopReplicaRequest) UnsafeReadFrom(src []byte) error { return r.ReadFrom(src) }
 
 // ReadFrom implements kmsg.Request. src is not changed.

@@ -19,6 +19,7 @@ import (
 	"gregor/broker/internal/testkit/kafkatest"
 	"gregor/internal/limits/quota"
 	"gregor/internal/testkit/waittest"
+	"gregor/log"
 	"gregor/log/batch"
 	"gregor/log/vfs"
 	"gregor/log/vfs/faultfs"
@@ -363,11 +364,15 @@ func TestThirdFetchOfSameOffsetFindsDamage(t *testing.T) {
 	brokertest.Must(t, err, segment.Close())
 
 	b.Claim(0, 1, 2, 1, 2)
-	if damage := l.CheckDamage(); damage != nil {
-		t.Fatalf("after two fetches of each follower: %v", damage)
+	if _, suspected := l.Suspect(); suspected {
+		t.Fatal("the segment is suspected after two fetches of each follower")
 	}
 	b.Claim(0, 1)
-	if l.CheckDamage() == nil {
-		t.Error("the third fetch has not found the damage")
+	id, suspected := l.Suspect()
+	if !suspected {
+		t.Fatal("the third fetch has not found the damage")
+	}
+	if found, err := l.Scrub(id, log.ScrubOptions{Cached: true}); len(found.Damage) == 0 {
+		t.Errorf("the suspected segment has no damage: %v", err)
 	}
 }

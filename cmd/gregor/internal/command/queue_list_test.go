@@ -16,7 +16,6 @@ import (
 	"gregor/cmd/gregor/internal/command/group"
 	"gregor/cmd/gregor/internal/command/health"
 	"gregor/cmd/gregor/internal/command/queue"
-	"gregor/cmd/gregor/internal/command/repair"
 	"gregor/internal/testkit/waittest"
 )
 
@@ -79,7 +78,7 @@ func TestUnreadRecordsInTieredStorage(t *testing.T) {
 	config.Output("set", "--topic=orders", "retention.ms=1h", "--yes")
 	awaitText(t, g.Run, "gregor repair --group=billing -b "+b.Addr(), "describe", "billing")
 	awaitText(t, b.Command(health.Command).Run, "gregor repair --group=billing -b "+b.Addr())
-	b.Command(repair.Command).Prints("deleted 1 record", "unread_deleted", "accept", "--group=billing", "--dry-run")
+	b.Command(repairCommand).Prints("deleted 1 record", "unread_deleted", "accept", "--group=billing", "--dry-run")
 	g.Prints("Accepted the loss of 1 record", "accept-loss", "billing")
 	g.Prints("No loss", "accept-loss", "billing")
 }

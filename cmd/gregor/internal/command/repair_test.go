@@ -13,6 +13,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/spf13/cobra"
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
@@ -21,6 +22,7 @@ import (
 	"gregor/cmd/gregor/internal/clitest"
 	"gregor/cmd/gregor/internal/command/repair"
 	"gregor/cmd/gregor/internal/command/scrub"
+	"gregor/cmd/gregor/internal/term/terminal"
 	"gregor/internal/protocol"
 )
 
@@ -102,7 +104,7 @@ func TestRepairOnThreeNodesUnderLoad(t *testing.T) {
 	t.Parallel()
 	c := startThreeNodes(t)
 	flags := []string{"-b", c.Addrs[0]}
-	gregor := clitest.Command{T: t, Build: repair.Command, Flags: flags}
+	gregor := clitest.Command{T: t, Build: repairCommand, Flags: flags}
 	c.create("load", "1048576", 1, 2, 3)
 	topics := map[string][]int32{"gap": {3}, "gap2": {3}, "trim": {3}, "cut": {3}, "last": {3, 2}, "elect": {3, 2}}
 	for name, replicas := range topics {
@@ -171,4 +173,14 @@ func TestRepairOnThreeNodesUnderLoad(t *testing.T) {
 	awaitText(t, gregor.Run, "Nothing waits for a decision")
 	c.wantValues("gap2", "first", "third")
 	c.wantValues("load", stopLoad()...)
+}
+
+// noSettings keeps "gregor repair" on the running cluster.
+type noSettings struct{ repair.Settings }
+
+func (noSettings) AddFlags(*cobra.Command) {}
+func (noSettings) Given() bool             { return false }
+
+func repairCommand(streams terminal.Streams) *cobra.Command {
+	return repair.Command(streams, noSettings{})
 }

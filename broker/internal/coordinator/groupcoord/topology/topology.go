@@ -61,9 +61,6 @@ func (s *Subtopology) requiredTopics() []string {
 	return names
 }
 
-// Inputs returns the inputs of all subtopologies, sorted.
-func (t *Topology) Inputs() []string { return t.collect((*Subtopology).Inputs) }
-
 // Topics returns the topics that must exist before there are tasks, sorted. The group's metadata hash covers these.
 func (t *Topology) Topics() []string { return t.collect((*Subtopology).requiredTopics) }
 

@@ -35,27 +35,8 @@ type repairer struct {
 	node   stoppedNode // nil for a running cluster
 }
 
-// Command returns "gregor repair" for a running cluster.
-func Command(streams terminal.Streams) *cobra.Command {
-	c, _ := newCommand(streams)
-	return c
-}
-
-// CommandWithSettings returns "gregor repair", which works on a stopped node if it is given that node's settings.
-func CommandWithSettings(streams terminal.Streams, settings Settings) *cobra.Command {
-	c, r := newCommand(streams)
-	settings.AddFlags(c)
-	online := c.RunE
-	c.RunE = func(c *cobra.Command, args []string) error {
-		if settings.Given() {
-			return r.runOffline(c, args, settings)
-		}
-		return online(c, args)
-	}
-	return c
-}
-
-func newCommand(streams terminal.Streams) (*cobra.Command, *repairer) {
+// Command returns "gregor repair", which works on a stopped node if it is given that node's settings.
+func Command(streams terminal.Streams, settings Settings) *cobra.Command {
 	c := &cobra.Command{
 		Use:        "repair [ITEM] [CHOICE]",
 		SuggestFor: []string{"fix", "salvage", "recover"},
@@ -104,7 +85,16 @@ the broker's user. It lists what is set aside, and what keeps the node from star
 		return r.readItem(args)
 	}
 	c.RunE = question.Run(r.Session, r.run)
-	return r.Destructive(c), r
+	r.Destructive(c)
+	settings.AddFlags(c)
+	online := c.RunE
+	c.RunE = func(c *cobra.Command, args []string) error {
+		if settings.Given() {
+			return r.runOffline(c, args, settings)
+		}
+		return online(c, args)
+	}
+	return c
 }
 
 func (r *repairer) readItem(args []string) error {
