@@ -46,7 +46,7 @@ func (b *instance) startRecords(ctx context.Context, s *services) error {
 }
 
 func (b *instance) serveProduce(s *services) *produce.Handler {
-	s.server.limits.Spill.Follow(b.store.Dirs, s.storage.disks)
+	s.server.spill.Follow(b.store.Dirs, s.storage.disks)
 	handler := produce.New(produce.Config{
 		Catalog:      b.replicas.Catalog(),
 		Brokers:      b.leaderHints(),
@@ -58,7 +58,7 @@ func (b *instance) serveProduce(s *services) *produce.Handler {
 		Refusals:     b.refusals,
 		Now:          b.clock.Stamp,
 		Workspace:    b.newWorkspace(),
-		Spill:        s.server.limits.Spill,
+		Spill:        s.server.spill,
 		Schemas:      s.registry.Validator(),
 	})
 	b.router.Add(handler.Routes()...)

@@ -26,6 +26,7 @@ import (
 	"gregor/broker/internal/server/turnaway"
 	"gregor/internal/config"
 	"gregor/internal/problem"
+	"gregor/internal/spill"
 	"gregor/wire"
 )
 
@@ -35,6 +36,7 @@ type serverParts struct {
 	brokerFeatures *features.Brokers // what the other brokers support; nil for a single broker
 	admission      *admission.Queue  // nil for a single broker
 	limits         *listeners.LimitWatcher
+	spill          *spill.Area // nil without a memory limit
 	turnAway       *turnaway.Gate
 	telemetry      *clientmetrics.Receiver
 	groupConfig    *groupconfig.Source
@@ -50,6 +52,7 @@ func (b *instance) createServer(_ context.Context, s *services) (err error) {
 	if b.conf.InCluster() || b.clusterTest().Controlled {
 		b.router.RecognizeBrokers(b.cluster.IsPeer)
 	}
+	s.server.spill = workspace.SpillArea(b.conf)
 	c := wire.Config{
 		Listen:          b.bind,
 		Handler:         b.router,
@@ -64,6 +67,7 @@ func (b *instance) createServer(_ context.Context, s *services) (err error) {
 		QueuedBytes:     b.conf.QueuedMaxRequestBytes,
 		SendBuffer:      int(b.conf.SocketSendBuffer),
 		ReceiveBuffer:   int(b.conf.SocketReceiveBuffer),
+		Spill:           s.server.spill,
 		IdleTimeout:     listeners.IdleTimeout(b.conf.ConnectionsMaxIdle),
 	}
 	if b.monitor != nil {
@@ -73,15 +77,16 @@ func (b *instance) createServer(_ context.Context, s *services) (err error) {
 		b.quorum = b.newQuorum(s)
 		c = b.quorum.Wrap(c)
 	}
-	limits := &listeners.LimitWatcher{Handler: c.Handler, Router: b.router, Refusals: b.refusals}
-	limits.Spill = workspace.SpillArea(b.conf)
-	s.server.limits, c.Handler = limits, limits
+	limits := &listeners.LimitWatcher{Router: b.router, Refusals: b.refusals}
+	s.server.limits = limits
+	c.MayBeFromAdmin, c.Answered, c.ProduceRefused = limits.MayBeFromAdmin, limits.Answered, limits.ProduceRefused
 	if b.conf.InCluster() {
-		s.server.admission = admission.New(limits.Handler, b.router, b.logger)
-		limits.Handler = s.server.admission
-		c.Handler = &listeners.BrokerRecognizer{LimitWatcher: limits, Listeners: b.listeners}
+		s.server.admission = admission.New(c.Handler, b.router, b.logger)
+		c.Handler = s.server.admission
+		c.Brokers = &listeners.BrokerRecognizer{Router: b.router, Listeners: b.listeners}
 	}
 	b.server, err = wire.New(c)
+	limits.Server = b.server
 	return err
 }
 

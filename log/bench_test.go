@@ -6,14 +6,8 @@ import (
 	"testing"
 
 	"gregor/log/batch"
-	"gregor/log/commit"
 	"gregor/log/vfs"
 )
-
-// silent is a committer that is told and does nothing.
-type silent struct{}
-
-func (silent) Dirty(commit.Source) {}
 
 func osOptions(b testing.TB) Options {
 	return Options{FS: vfs.OS(), Dir: filepath.Join(b.TempDir(), "topic-0"), LogStart: -1}
@@ -24,7 +18,7 @@ func BenchmarkAppend(b *testing.B) {
 		for _, producer := range []bool{false, true} {
 			b.Run(fmt.Sprintf("%d/idempotent=%v", size, producer), func(b *testing.B) {
 				o := osOptions(b)
-				o.Committer = silent{}
+				o.Committer = neverSyncs()
 				l := mustOpen(b, o)
 				defer l.Abandon()
 				opts := batch.Options{}

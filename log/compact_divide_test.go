@@ -10,7 +10,6 @@ import (
 	"gregor/internal/testkit/seedtest"
 	"gregor/internal/testkit/shorttest"
 	"gregor/log/batch"
-	"gregor/log/commit"
 	"gregor/log/vfs/crashfs"
 	"gregor/log/vfs/faultfs"
 )
@@ -72,8 +71,6 @@ type manifest struct {
 	contents string
 }
 
-func (*manifest) Dirty(commit.Source) {}
-
 func (m *manifest) RecordContents(durably bool) error {
 	if durably {
 		m.contents = m.log.Contents()
@@ -89,7 +86,8 @@ func TestPowerCutWhileASegmentIsDivided(t *testing.T) {
 	for seed := range seedtest.RangeShort(t, 3, 1) {
 		m, stored := newDividingModel(t, seed), &manifest{}
 		must(t, m.l.Close())
-		m.o.Committer = stored
+		m.o.Committer = neverSyncs()
+		m.o.Committer.RecordContents = stored.RecordContents
 		m.reopen(true)
 		stored.log, stored.contents = m.l, m.l.Contents()
 		var cuts []cut
@@ -115,7 +113,7 @@ func TestPowerCutWhileASegmentIsDivided(t *testing.T) {
 func (m *cleanModel) recoverTwice(disk *crashfs.FS, contents, op string) {
 	m.t.Helper()
 	o, seam := m.o, faultfs.New(disk)
-	o.FS, o.Committer, o.Contents, o.RecoveryPoint, o.Clean = seam, nil, contents, m.point, false
+	o.FS, o.Committer, o.Contents, o.RecoveryPoint, o.Clean = seam, Committer{}, contents, m.point, false
 	var again []*crashfs.FS
 	swapping := slices.ContainsFunc(fileNames(m.t, o), func(name string) bool { return strings.HasSuffix(name, swapExt) })
 	seam.Observe(func(op faultfs.Op) {

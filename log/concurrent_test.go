@@ -20,7 +20,7 @@ func TestConcurrent(t *testing.T) {
 	dir := t.TempDir()
 	c := commit.New(dir, nil)
 	defer c.Close()
-	o := Options{FS: fsys, Dir: filepath.Join(dir, "topic-0"), LogStart: -1, Committer: c, Handles: NewHandleCache(fsys, 3)}
+	o := Options{FS: fsys, Dir: filepath.Join(dir, "topic-0"), LogStart: -1, Committer: committedBy(c), Handles: NewHandleCache(fsys, 3)}
 	o.Config = Config{SegmentBytes: 8 << 10, IndexIntervalBytes: 200}
 	l := mustOpen(t, o)
 	const writers, batches = 4, 300

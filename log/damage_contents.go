@@ -91,21 +91,15 @@ func (l *Log) syncedEnd() logPosition {
 
 func (list epochList) checksum() uint32 { return crc32.ChecksumIEEE(list.encode()) }
 
-// contentsRecorder is a committer that stores Contents; see Options.Committer.
-type contentsRecorder interface{ RecordContents(durably bool) error }
-
 // recordContents must succeed durably before a file that Contents has named is removed or made shorter.
 func (l *Log) recordContents(durably bool) error {
 	l.flush.Lock()
 	source := l.flush.source
 	l.flush.Unlock()
-	if source == nil {
+	if source == nil || source.committer.RecordContents == nil {
 		return nil
 	}
-	if recorder, ok := source.committer.(contentsRecorder); ok {
-		return recorder.RecordContents(durably)
-	}
-	return nil
+	return source.committer.RecordContents(durably)
 }
 
 // withdraw removes segments from the stored Contents so they can be replaced. The caller holds Log.files until

@@ -83,7 +83,7 @@ func TestKeptRecordsThroughAFifthCopyARebuildATrimAndAMove(t *testing.T) {
 			move := l.NewMove(futureDir)
 			must(t, move.Copy(t.Context()))
 			add(5) // as by a truncation during the move
-			must(t, move.Finish(t.Context(), &toldSources{}, promotion(mem)))
+			must(t, move.Finish(t.Context(), neverSyncs(), promotion(mem)))
 			if !c.moves {
 				want = nil
 			}

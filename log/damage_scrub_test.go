@@ -15,7 +15,6 @@ import (
 
 	"gregor/internal/testkit/shorttest"
 	"gregor/log/batch"
-	"gregor/log/commit"
 	"gregor/log/compact"
 	"gregor/log/vfs"
 	"gregor/log/vfs/faultfs"
@@ -263,17 +262,13 @@ func TestChangeDuringScrubIsNoDamage(t *testing.T) {
 	}
 }
 
-type noCommitter struct{}
-
-func (noCommitter) Dirty(commit.Source) {}
-
 func (l scrubLog) moveTo(afterCopy func()) error {
 	dir := filepath.Join(filepath.Dir(testDir), "moved")
 	must(l.t, l.fs.MkdirAll(dir))
 	m := l.NewMove(dir)
 	must(l.t, m.Copy(l.t.Context()))
 	afterCopy()
-	return m.Finish(l.t.Context(), noCommitter{}, func() (string, error) { return dir, nil })
+	return m.Finish(l.t.Context(), neverSyncs(), func() (string, error) { return dir, nil })
 }
 
 func TestMoveKeepsAPatch(t *testing.T) {

@@ -14,6 +14,7 @@ import (
 	"time"
 
 	"gregor/log/batch"
+	"gregor/log/commit"
 	"gregor/log/vfs"
 	"gregor/log/vfs/crashfs"
 )
@@ -190,3 +191,8 @@ func (l *logLines) has(text string) bool {
 func rng(seed uint64) *rand.Rand { return rand.New(rand.NewPCG(seed, 7)) }
 
 func castagnoli(b []byte) uint32 { return crc32.Checksum(b, crc32.MakeTable(crc32.Castagnoli)) }
+
+func committedBy(c *commit.Committer) Committer { return Committer{Dirty: c.Dirty, Pacer: c.Pacer()} }
+
+// neverSyncs leaves the syncs to the test.
+func neverSyncs() Committer { return Committer{Dirty: func(commit.Source) {}} }

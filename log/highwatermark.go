@@ -106,8 +106,8 @@ func (l *Log) raiseHigh() bool {
 	if invariants.Enabled {
 		l.assertOrder()
 	}
-	if f.limit != NoLimit && f.source != nil && f.source.watcher != nil {
-		f.source.watcher.HighWatermarkMoved()
+	if f.limit != NoLimit && f.source != nil && f.source.committer.HighWatermarkMoved != nil {
+		f.source.committer.HighWatermarkMoved()
 	}
 	return true
 }

@@ -9,9 +9,6 @@ import (
 // After a crash, Open reads a log from its last index entry or its last producer snapshot on, whichever is older. These
 // hints are therefore written from time to time. In a directory of package logdir, that bounds all logs together.
 
-// appendCounter is a committer that is told the size of each append, with locks held.
-type appendCounter interface{ Appended(bytes int) }
-
 // HintsLag returns how many bytes a start after a crash would be spared by SaveHints. It is 0 while a snapshot of
 // very many producers would outweigh them.
 func (l *Log) HintsLag() int64 {

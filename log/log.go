@@ -134,7 +134,7 @@ func newLog(o Options) *Log {
 	l.flush.limit = NoLimit
 	l.flush.idle.L = &l.flush
 	l.flush.source = newSource(l, o.Committer)
-	l.disk.Store(diskOf(o.Committer))
+	l.disk.Store(o.Committer.disk())
 	l.waiters.init()
 	return l
 }

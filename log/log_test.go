@@ -299,7 +299,7 @@ func TestFlushMessages(t *testing.T) {
 	o.Now = c.Now
 	o.Config = Config{FlushMessages: 7, FlushMs: 1000}
 	told := make(committer, 10)
-	o.Committer = told
+	o.Committer = Committer{Dirty: told.Dirty}
 	l := mustOpen(t, o)
 	must(t, l.Flush())
 	<-told

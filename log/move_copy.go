@@ -12,7 +12,6 @@ import (
 	"sync/atomic"
 
 	"gregor/internal/limits/pacing"
-	"gregor/log/commit"
 	"gregor/log/diskroom"
 	"gregor/log/diskturn"
 	"gregor/log/vfs"
@@ -361,7 +360,7 @@ func (m *Move) copyFile(name string) error {
 // Finish copies the rest while appends and syncs wait, and switches the log to the new directory. Once the copy is
 // durable it calls promote, which must durably give that directory its final name, retire the old one, and return the
 // name. committer then serves the log, which keeps its HandleCache. After an error, the log stays where it was.
-func (m *Move) Finish(ctx context.Context, committer interface{ Dirty(commit.Source) }, promote func() (dir string, err error)) error {
+func (m *Move) Finish(ctx context.Context, committer Committer, promote func() (dir string, err error)) error {
 	m.rate, m.source, m.target, m.followed = nil, nil, nil, nil
 	l := m.log
 	defer l.keepFileLimit()
@@ -476,7 +475,7 @@ func (m *Move) segments(old segments, base int64, active vfs.File) segments {
 }
 
 // switchOver makes the durable copy the log. Log.mu must be held, and no sync may be running.
-func (m *Move) switchOver(dir string, list segments, committer interface{ Dirty(commit.Source) }) {
+func (m *Move) switchOver(dir string, list segments, committer Committer) {
 	l := m.log
 	old := *l.list.Load()
 	for _, s := range old {
@@ -489,11 +488,11 @@ func (m *Move) switchOver(dir string, list segments, committer interface{ Dirty(
 	f.Lock()
 	f.pending, f.covered, f.dir, f.parent, f.dirty = nil, 0, false, false, false
 	f.source = newSource(l, committer)
-	l.disk.Store(diskOf(committer))
+	l.disk.Store(committer.disk())
 	// What was appended while Finish synced is not visible yet, and the old committer may ask for it too late.
 	f.refused = f.refused || l.end.offset.Load() != l.synced.Load()
 	f.Unlock()
-	l.attach(commitLogOf(committer))
+	l.attach(committer.CommitLog)
 	l.setSegments(list)
 	l.end.store(logPosition{offset: l.end.load().offset, segment: list.active().base})
 	for _, s := range old {

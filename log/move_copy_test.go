@@ -63,7 +63,7 @@ func TestMove(t *testing.T) {
 	mem := newFS(t)
 	o, l, m := movable(t, mem)
 	told := &toldSources{}
-	l.flush.source, l.flush.dirty = newSource(l, told), false
+	l.flush.source, l.flush.dirty = newSource(l, Committer{Dirty: told.Dirty}), false
 	m.append()
 	must(t, l.AdvanceStart(7))
 	reading, err := l.Fetch(FetchRequest{
@@ -86,7 +86,7 @@ func TestMove(t *testing.T) {
 		t.Fatalf("copied %d bytes, up to offset %d", bytes, offset)
 	}
 	next := &toldSources{}
-	must(t, mv.Finish(t.Context(), next, promotion(mem)))
+	must(t, mv.Finish(t.Context(), Committer{Dirty: next.Dirty}, promotion(mem)))
 	if l.Dir() != movedDir || l.RecoveryPoint() != l.EndOffset() || l.HighWatermark() != l.EndOffset() {
 		t.Fatalf("in %s, recovery point %d, high watermark %d, end %d", l.Dir(), l.RecoveryPoint(), l.HighWatermark(), l.EndOffset())
 	}
@@ -151,7 +151,7 @@ func TestMoveWhileItChanges(t *testing.T) {
 				m.append()
 			}
 		}
-		must(t, mv.Finish(t.Context(), nil, promotion(mem)))
+		must(t, mv.Finish(t.Context(), Committer{}, promotion(mem)))
 		m.check(l)
 		for range 5 {
 			m.append()
@@ -193,7 +193,7 @@ func TestMoveCutAtEachCall(t *testing.T) {
 	mv := l.NewMove(futureDir)
 	must(t, mv.Copy(t.Context()))
 	m.append()
-	must(t, mv.Finish(t.Context(), nil, promotion(seam)))
+	must(t, mv.Finish(t.Context(), Committer{}, promotion(seam)))
 	for range 3 {
 		m.append()
 		must(t, l.Flush())
@@ -238,7 +238,7 @@ func TestMoveFaults(t *testing.T) {
 		promoted := false
 		err := mv.Copy(t.Context())
 		if err == nil {
-			err = mv.Finish(t.Context(), nil, func() (string, error) {
+			err = mv.Finish(t.Context(), Committer{}, func() (string, error) {
 				dir, err := promotion(mem)()
 				promoted = err == nil
 				return dir, err
@@ -279,7 +279,7 @@ func TestMoveIsCancelled(t *testing.T) {
 	if err := mv.Copy(ctx); !errors.Is(err, context.Canceled) {
 		t.Fatal(err)
 	}
-	if err := mv.Finish(ctx, nil, promotion(mem)); !errors.Is(err, context.Canceled) {
+	if err := mv.Finish(ctx, Committer{}, promotion(mem)); !errors.Is(err, context.Canceled) {
 		t.Fatal(err)
 	}
 	m.append()
@@ -296,7 +296,7 @@ func TestMoveUnderLoad(t *testing.T) {
 	fsys := vfs.OS()
 	committer := commit.New(base, nil)
 	defer committer.Close()
-	o := Options{FS: fsys, Dir: filepath.Join(base, "a"), LogStart: -1, Committer: committer, Config: Config{SegmentBytes: 200_000}}
+	o := Options{FS: fsys, Dir: filepath.Join(base, "a"), LogStart: -1, Committer: committedBy(committer), Config: Config{SegmentBytes: 200_000}}
 	l := mustOpen(t, o)
 	ctx, cancel := context.WithCancel(t.Context())
 	var working sync.WaitGroup
@@ -335,7 +335,7 @@ func TestMoveUnderLoad(t *testing.T) {
 		must(t, fsys.MkdirAll(to))
 		mv := l.NewMove(to)
 		must(t, mv.Copy(ctx))
-		must(t, mv.Finish(ctx, committer, func() (string, error) { return to, fsys.Rename(from, from+"-gone") }))
+		must(t, mv.Finish(ctx, committedBy(committer), func() (string, error) { return to, fsys.Rename(from, from+"-gone") }))
 	}
 	cancel()
 	working.Wait()

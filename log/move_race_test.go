@@ -18,7 +18,7 @@ func TestMoveSyncsWhatCameMeanwhile(t *testing.T) {
 	seam := faultfs.New(mem)
 	_, l, m := movable(t, seam)
 	old, next := &toldSources{}, &toldSources{}
-	l.flush.source, l.flush.dirty = newSource(l, old), false
+	l.flush.source, l.flush.dirty = newSource(l, Committer{Dirty: old.Dirty}), false
 	mv := l.NewMove(futureDir)
 	must(t, mv.Copy(t.Context()))
 	m.append()
@@ -29,7 +29,7 @@ func TestMoveSyncsWhatCameMeanwhile(t *testing.T) {
 			mustAppend(t, l, batchOf(t, 1, 10, 1000, batch.Options{}))
 		}
 	})
-	must(t, mv.Finish(t.Context(), next, promotion(mem)))
+	must(t, mv.Finish(t.Context(), Committer{Dirty: next.Dirty}, promotion(mem)))
 	seam.Observe(nil)
 	if !meanwhile {
 		t.Fatal("nothing was appended while Finish synced")
@@ -55,7 +55,7 @@ func TestMoveOffFullDisk(t *testing.T) {
 	}
 	mv := l.NewMove(futureDir)
 	must(t, mv.Copy(t.Context()))
-	must(t, mv.Finish(t.Context(), nil, promotion(mem)))
+	must(t, mv.Finish(t.Context(), Committer{}, promotion(mem)))
 	m.check(l)
 	for range 10 {
 		m.append()
@@ -87,7 +87,7 @@ func TestMoveRemembersAFailedSyncOfTheCopy(t *testing.T) {
 			if err := <-copied; !errors.Is(err, syscall.EIO) {
 				t.Errorf("Copy returned %v", err)
 			}
-			if err := move.Finish(t.Context(), nil, promotion(p.mem)); !errors.Is(err, syscall.EIO) {
+			if err := move.Finish(t.Context(), Committer{}, promotion(p.mem)); !errors.Is(err, syscall.EIO) {
 				t.Errorf("Finish returned %v", err)
 			}
 			p.run(1, 100, 0)
@@ -136,7 +136,7 @@ func TestMoveWaitsForTheFilesOfACompactedSegment(t *testing.T) {
 	close(copied)
 	cleaning.Wait()
 	must(t, err)
-	must(t, mv.Finish(t.Context(), nil, promotion(m.mem)))
+	must(t, mv.Finish(t.Context(), Committer{}, promotion(m.mem)))
 	m.check(m.l)
 	must(t, m.l.Close())
 }

@@ -23,7 +23,7 @@ func Open(o Options) (*Log, error) {
 		link: o.Link, replicated: o.Replicated, committed: o.HighWatermark, contents: o.Contents,
 		checkStart: o.CheckStart,
 	}
-	shared := commitLogOf(o.Committer)
+	shared := o.Committer.CommitLog
 	err := r.readCommitLog(shared)
 	defer r.redo.Close()
 	if err == nil {

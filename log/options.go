@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"gregor/log/commit"
+	"gregor/log/internal/commitlog"
 	"gregor/log/vfs"
 )
 
@@ -60,19 +61,33 @@ func setDefault[T int | int64](field *T, value T) {
 	}
 }
 
+// Committer connects a log to what makes it durable. With the zero value, the caller uses Log.Flush. Otherwise Dirty is
+// required and the other fields may be nil. The functions are called with locks of the log held.
+type Committer struct {
+	// Dirty is told when there are bytes to sync; see commit.Committer.Dirty.
+	Dirty func(commit.Source)
+	// Hurry is called when a writer waits for a sync in order to close a file.
+	Hurry func()
+	// Pacer paces the bulk writers of the file system.
+	Pacer *commit.Pacer
+	// CommitLog is the log's place in the commit log of its directory.
+	CommitLog *commitlog.Partition
+	// Appended is told the size of each append.
+	Appended func(bytes int)
+	// HighWatermarkMoved is called when a limited high watermark rises, which may be long after the last write.
+	HighWatermarkMoved func()
+	// RecordContents stores Log.Contents: durably before files are removed or replaced, and again after a replacement.
+	RecordContents func(durably bool) error
+}
+
 // Options tell Open where a log is and what is known about its last stop.
 type Options struct {
 	FS     vfs.FS
 	Dir    string // the partition's directory; created if missing
 	Config Config
 	// Handles holds the open files of all logs that share it. If it is nil, the log has a cache of its own.
-	Handles *HandleCache
-	// Committer is told when there are bytes to sync; nil: the caller uses Flush. If it has a method
-	// HighWatermarkMoved(), that is called when a limited high watermark rises, with locks held. If it has a
-	// method Hurry(), that is called when a writer waits for a sync in order to close a file. If it has a
-	// method RecordContents(durably bool) error, that is called with locks held to store Log.Contents: durably before
-	// files are removed or replaced, and again after a replacement.
-	Committer interface{ Dirty(commit.Source) }
+	Handles   *HandleCache
+	Committer Committer
 	Logger    *slog.Logger     // nil: discard
 	Now       func() time.Time // nil: time.Now
 	// Earliest returns a lower bound of the current time. It is set in a cluster, where Now may be wrong: records then

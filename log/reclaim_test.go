@@ -24,7 +24,7 @@ func TestMoreSegmentsThanDescriptors(t *testing.T) {
 		defer committer.Close()
 		o := options(limited)
 		o.Config = Config{SegmentBytes: 300, FlushMessages: flushMessages}
-		o.Handles, o.Committer = NewHandleCache(limited, 1000), committer
+		o.Handles, o.Committer = NewHandleCache(limited, 1000), committedBy(committer)
 		l := mustOpen(t, o)
 		for range 40 {
 			fill(t, l, 1)
@@ -44,7 +44,7 @@ func TestSyncWithoutDescriptorsIsRetried(t *testing.T) {
 		committer := commit.New("/", nil)
 		defer committer.Close()
 		o := options(limited)
-		o.Committer = committer
+		o.Committer = committedBy(committer)
 		l := mustOpen(t, o)
 		defer l.Abandon()
 		fill(t, l, 1)

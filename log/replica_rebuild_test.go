@@ -157,7 +157,7 @@ func TestAMoveKeepsTheNeedForARebuild(t *testing.T) {
 	f, move := l.Follow(math.MaxInt32), l.NewMove(futureDir)
 	must(t, move.Copy(t.Context()))
 	must(t, f.SetNeedsRebuild(true))
-	must(t, move.Finish(t.Context(), nil, promotion(mem)))
+	must(t, move.Finish(t.Context(), Committer{}, promotion(mem)))
 
 	o.FS, o.Dir = mem.CrashClone(rng(1), crashfs.LoseAll()), movedDir
 	moved := mustOpen(t, o)
@@ -174,7 +174,7 @@ func TestARebuildEndsWhenItsLogLeavesTheDirectory(t *testing.T) {
 		"delete": func(l *Log, _ *crashfs.FS) error { return l.Delete() },
 		"close":  func(l *Log, _ *crashfs.FS) error { return l.Close() },
 		"move": func(l *Log, mem *crashfs.FS) error {
-			return l.NewMove(futureDir).Finish(t.Context(), nil, promotion(mem))
+			return l.NewMove(futureDir).Finish(t.Context(), Committer{}, promotion(mem))
 		},
 	} {
 		t.Run(name, func(t *testing.T) {

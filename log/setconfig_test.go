@@ -6,7 +6,7 @@ import "testing"
 func TestStricterFlushSyncsWhatIsThere(t *testing.T) {
 	o := options(newFS(t))
 	told := &toldSources{}
-	o.Committer = told
+	o.Committer = Committer{Dirty: told.Dirty}
 	o.Config.FlushMessages = 1000
 	l := mustOpen(t, o)
 	must(t, l.Flush())

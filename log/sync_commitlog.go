@@ -44,16 +44,6 @@ func (g *gaps) discardReceipts() {
 	g.staleBelow, g.waiting = g.last, commitlog.Receipt{}
 }
 
-// commitLogCommitter is a committer whose directory has a commit log.
-type commitLogCommitter interface{ CommitLog() *commitlog.Partition }
-
-func commitLogOf(committer any) *commitlog.Partition {
-	if c, ok := committer.(commitLogCommitter); ok {
-		return c.CommitLog()
-	}
-	return nil
-}
-
 // commitOwner implements commitlog.Owner for a log.
 type commitOwner struct {
 	*commitlog.Partition
@@ -116,8 +106,8 @@ func (l *Log) publishEnd(s *segment, end logPosition, b []byte, mode syncMode) {
 	if invariants.Enabled {
 		l.assertOrder()
 	}
-	if f.source != nil && f.source.counter != nil {
-		f.source.counter.Appended(len(b))
+	if f.source != nil && f.source.committer.Appended != nil {
+		f.source.committer.Appended(len(b))
 	}
 	c := l.commitLog.Load()
 	if c == nil || mode.bulk || !l.mayUseCommitLog() || !c.Admit(len(b), f.backlog(end)) {

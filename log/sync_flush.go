@@ -128,21 +128,14 @@ func (l *Log) markDirty() {
 // disk's committer does not count for the files on the new disk.
 type source struct {
 	log       *Log
-	committer interface{ Dirty(commit.Source) }
-	watcher   highWatermarkWatcher // the committer, if it is one
-	counter   appendCounter        // likewise
+	committer Committer
 }
 
-// highWatermarkWatcher is a committer that checkpoints high watermarks, which may move long after the last write.
-type highWatermarkWatcher interface{ HighWatermarkMoved() }
-
-func newSource(l *Log, committer interface{ Dirty(commit.Source) }) *source {
-	if committer == nil {
+func newSource(l *Log, committer Committer) *source {
+	if committer.Dirty == nil {
 		return nil
 	}
-	watcher, _ := committer.(highWatermarkWatcher)
-	counter, _ := committer.(appendCounter)
-	return &source{l, committer, watcher, counter}
+	return &source{l, committer}
 }
 
 // BeginSync implements commit.Source.

@@ -26,9 +26,6 @@ const (
 	maxPieces = 4
 )
 
-// pacedCommitter is a committer that paces the bulk writers of its file system. The pacer may be nil.
-type pacedCommitter interface{ Pacer() *commit.Pacer }
-
 // StartWriteback implements commit.WritebackStarter for the bytes of an active segment.
 func (s *segment) StartWriteback() { startWriteback(s.data.file, 0, 0) }
 
@@ -117,12 +114,10 @@ func (l *Log) pacer() *commit.Pacer {
 	l.flush.Lock()
 	to := l.flush.source
 	l.flush.Unlock()
-	if to != nil {
-		if c, ok := to.committer.(pacedCommitter); ok {
-			return c.Pacer()
-		}
+	if to == nil {
+		return nil
 	}
-	return nil
+	return to.committer.Pacer
 }
 
 func (s *segment) sendToDisk(off, length int64) bool {

@@ -29,7 +29,7 @@ func TestUnsyncedLogIsPacedOnlyBesideAwaitedSyncs(t *testing.T) {
 		c := commit.New("/data", nil)
 		defer c.Close()
 		o := options(faults)
-		o.Committer = c
+		o.Committer = committedBy(c)
 		synced := mustOpen(t, o)
 		defer synced.Abandon()
 		o.Dir, o.Config.FlushMessages = "/data/bulk-0", 1<<62

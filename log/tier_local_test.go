@@ -258,7 +258,7 @@ func TestAMoveKeepsTheRemoteHistory(t *testing.T) {
 	move := p.NewMove(futureDir)
 	must(t, move.Copy(t.Context()))
 	p.offload(tieredLocal)
-	must(t, move.Finish(t.Context(), nil, promotion(p.mem)))
+	must(t, move.Finish(t.Context(), Committer{}, promotion(p.mem)))
 	wantRemoteHistory(t, p.Log)
 	p.o.Dir = movedDir
 	wantRemoteHistory(t, p.openCut(p.mem.CrashClone(rng(1), crashfs.LoseAll())))

@@ -9,17 +9,17 @@ import (
 // bulkAppendBytes is the size from which a copy of old records is worth a turn and a sync of its own.
 const bulkAppendBytes = 128 << 10
 
-// Disk returns what shares the log's disk between appends and bulk work. It is nil without a commit.Committer.
+// Disk returns what shares the log's disk between appends and bulk work. It is nil without Committer.Pacer.
 func (l *Log) Disk() *diskturn.Disk { return l.disk.Load() }
 
-// Room returns the account of the disk's space. Its type is internal, so it is for the broker only.
+// Room returns the account of the disk's space.
 func (l *Log) Room() diskroom.Account { return diskroom.Of(l.fs, l.Dir()) }
 
-func diskOf(committer any) *diskturn.Disk {
-	if c, ok := committer.(pacedCommitter); ok && c.Pacer() != nil {
-		return c.Pacer().Disk()
+func (c *Committer) disk() *diskturn.Disk {
+	if c.Pacer == nil {
+		return nil
 	}
-	return nil
+	return c.Pacer.Disk()
 }
 
 // turnsOf decides how a read shares the disk.

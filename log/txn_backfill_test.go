@@ -84,7 +84,7 @@ func TestRetriesAfterRestart(t *testing.T) {
 		},
 		"move": func(t *testing.T, l *Log, o *Options, r *retrier) {
 			must(t, errors.Join(o.FS.MkdirAll(moved), o.FS.SyncDir("/data")))
-			must(t, l.NewMove(moved).Finish(context.Background(), nil, func() (string, error) { return moved, nil }))
+			must(t, l.NewMove(moved).Finish(context.Background(), Committer{}, func() (string, error) { return moved, nil }))
 			o.Dir = moved
 			r.retry(t, l)
 			if got, want := batchesFiles(t, o.FS, moved), batchesFiles(t, o.FS, testDir); len(got) != len(want) {

@@ -159,9 +159,6 @@ func (s *segment) tryEvict() (needsSync bool) {
 	return !free
 }
 
-// urgentCommitter is a committer that may delay syncs until Hurry is called.
-type urgentCommitter interface{ Hurry() }
-
 // requestSync asks for a sync regardless of the flush settings. It reports false if the log has no committer.
 func (l *Log) requestSync() bool {
 	l.flush.Lock()
@@ -171,8 +168,8 @@ func (l *Log) requestSync() bool {
 		return false
 	}
 	l.markDirty()
-	if c, ok := to.committer.(urgentCommitter); ok {
-		c.Hurry()
+	if to.committer.Hurry != nil {
+		to.committer.Hurry()
 	}
 	return true
 }

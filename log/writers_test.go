@@ -85,7 +85,7 @@ func newCrowd(t *testing.T, logs int, cfg Config) *crowd {
 	c.committer = commit.New("/", nil)
 	t.Cleanup(c.committer.Close)
 	o := options(c.checked)
-	o.Config, o.Committer, o.Handles = cfg, c.committer, NewHandleCache(c.checked, 0)
+	o.Config, o.Committer, o.Handles = cfg, committedBy(c.committer), NewHandleCache(c.checked, 0)
 	o.Handles.SetLimits(crowdWriters, crowdReaders)
 	for i := range logs {
 		o.Dir = fmt.Sprintf("/data/topic-%d", i)

@@ -84,14 +84,14 @@ func (s *Server) admit(nc net.Conn, l listener) bool {
 			}
 		}
 	}
-	placed := s.admins == nil || s.tryPlace(l.name)
+	placed := s.cfg.MayBeFromAdmin == nil || s.tryPlace(l.name)
 	if !placed && onTrial == nil {
 		if onTrial = s.offerReserve(l.name, ip); onTrial == nil {
 			s.refuse(nc, reasonMaxConns, slog.String("listener", l.name))
 			return true
 		}
 	}
-	if s.admins == nil && !s.enter(l.name) {
+	if s.cfg.MayBeFromAdmin == nil && !s.enter(l.name) {
 		s.leaveIP(ip)
 		reset(nc) // the server stops
 		return false

@@ -8,17 +8,6 @@ import (
 // firstRequestTimeout keeps silent connections above MaxConns from using up the trials.
 const firstRequestTimeout = 5 * time.Second
 
-// adminRecognizer is a Handler that can tell operators from applications. No method may block.
-//
-// A connection above MaxConns, or above the limit of its listener, is put on trial. It is served as long as its requests
-// are a broker's or an operator's, and becomes an ordinary one when a place is free.
-type adminRecognizer interface {
-	// MayBeFromAdmin reports whether a request is served on such a trial.
-	MayBeFromAdmin(*Request) bool
-	// WatchLimits is called once, with a function that returns the limits and the connections that count for them.
-	WatchLimits(func() (Limits, []Connection))
-}
-
 func (s *Server) tryPlace(listener string) bool {
 	wait, _ := s.place(listener)
 	return wait == nil
@@ -37,11 +26,11 @@ func (c *conn) servesOnTrial(req *Request) bool {
 	s := c.srv
 	switch {
 	case c.trial.exceeded != reasonMaxConns:
-		return s.brokers.MayBeFromBroker(req)
+		return s.cfg.Brokers.MayBeFromBroker(req)
 	case s.tryPlace(c.info.Listener):
 		c.placed.Store(true)
 		c.endTrial()
-	case s.brokers != nil && s.brokers.MayBeFromBroker(req), s.admins.MayBeFromAdmin(req):
+	case s.cfg.Brokers != nil && s.cfg.Brokers.MayBeFromBroker(req), s.cfg.MayBeFromAdmin(req):
 		c.trial.timeout.Reset(s.trialTimeout)
 	default:
 		c.setReset(true)
@@ -50,8 +39,8 @@ func (c *conn) servesOnTrial(req *Request) bool {
 	return true
 }
 
-// limited returns the limits and, unless there are none, the connections that count for them.
-func (s *Server) limited() (limits Limits, counted []Connection) {
+// Limited returns the limits and, unless there are none, the connections that count for them.
+func (s *Server) Limited() (limits Limits, counted []Connection) {
 	var conns []*conn
 	s.mu.Lock()
 	limits = s.limits

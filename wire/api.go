@@ -9,6 +9,8 @@ import (
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"gregor/internal/spill"
 )
 
 // Handler answers requests.
@@ -175,6 +177,21 @@ type Config struct {
 	// since the request was passed to the Handler, including any time as a Pending. response is the kmsg.Response of a
 	// Message, any other Body as it is, or nil for a Silent reply; it must not be kept. Nil measures nothing.
 	Observe func(key int16, response any, took time.Duration)
+	// Answered, which may be nil, is called like Observe for the responses to clients, except those to Produce. The
+	// byte slices in the request are no longer valid. It must not block.
+	Answered func(req *Request, response any)
+	// ProduceRefused, which may be nil, is called when a Produce request ends its connection without reaching the
+	// Handler. The request has no Body. It must not block.
+	ProduceRefused func(req *Request, tooLarge bool, detail string)
+	// Brokers is nil if the server has no other brokers to tell from its clients.
+	Brokers BrokerRecognizer
+	// MayBeFromAdmin tells operators from applications, and must not block. If it is set, a connection above MaxConns,
+	// or above the limit of its listener, is put on trial. It is served as long as its requests are a broker's or an
+	// operator's, and becomes an ordinary one when a place is free.
+	MayBeFromAdmin func(*Request) bool
+	// Spill is nil without a memory limit. Clients fill a Produce request up to Kafka's 100 MiB and cannot be told of a
+	// lower limit, so a frame that is too large for the heap is received into a spilled buffer.
+	Spill *spill.Area
 	// Precheck, which may be nil, is called on the connection's goroutine for a large Produce request that comes right
 	// before or after another. It returns nil if there is nothing to precheck. Otherwise the Handler's reply must
 	// be a Body, or a Pending with Pipeline.

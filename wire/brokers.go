@@ -15,11 +15,11 @@ const (
 	recheckInterval = time.Second
 )
 
-// brokerRecognizer is a Handler that can tell the other brokers of its cluster from clients. No method may block.
+// BrokerRecognizer can tell the other brokers of its cluster from clients. No method may block.
 //
 // A connection that exceeds the limit or the rate of its address is put on trial if a broker has that address, which
 // clients may share. Reply.Exempt ends the trial, and a client's request ends the connection.
-type brokerRecognizer interface {
+type BrokerRecognizer interface {
 	// ExpectsBroker reports whether a broker may connect to a listener from an address.
 	ExpectsBroker(listener string, from netip.Addr) bool
 	// MayBeFromBroker reports whether a request is served on trial.
@@ -36,7 +36,7 @@ type trial struct {
 
 // offerTrial returns nil if a connection that has exceeded a limit of its address must be refused.
 func (s *Server) offerTrial(listener string, ip netip.Addr, exceeded reason) *trial {
-	if s.brokers == nil || s.trials.Load() >= maxTrials || !s.brokers.ExpectsBroker(listener, ip) {
+	if s.cfg.Brokers == nil || s.trials.Load() >= maxTrials || !s.cfg.Brokers.ExpectsBroker(listener, ip) {
 		return nil
 	}
 	return &trial{exceeded: exceeded}
@@ -67,7 +67,7 @@ func (c *conn) stopCounting() {
 	if c.lastActive.Before(c.recheckAt) {
 		return
 	}
-	if b := c.srv.brokers; b != nil && !b.ConfirmsBroker(c.info.Listener, addrOf(c.info.Remote)) {
+	if b := c.srv.cfg.Brokers; b != nil && !b.ConfirmsBroker(c.info.Listener, addrOf(c.info.Remote)) {
 		c.recheckAt = c.lastActive.Add(recheckInterval)
 		return
 	}

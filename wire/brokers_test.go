@@ -28,7 +28,7 @@ func TestOnlyBrokersExceedTheLimitsOfAnAddress(t *testing.T) {
 	} {
 		t.Run(name, func(t *testing.T) {
 			r := new(recognizer)
-			cfg.Handler, cfg.Limits.Exempt = r, "INTERNAL"
+			cfg.Handler, cfg.Brokers, cfg.Limits.Exempt = r, r, "INTERNAL"
 			s, _ := running(t, cfg)
 			internal, err := s.Listen("INTERNAL", "127.0.0.1:0", nil)
 			if err != nil {
@@ -53,7 +53,7 @@ func TestOnlyBrokersExceedTheLimitsOfAnAddress(t *testing.T) {
 func TestSilentConnectionOnTrialIsClosed(t *testing.T) {
 	r := new(recognizer)
 	r.nodeAddress.Store(true)
-	s := prepared(t, Config{Handler: r, Limits: Limits{MaxConnsPerIP: -1}}, stallWindow)
+	s := prepared(t, Config{Handler: r, Brokers: r, Limits: Limits{MaxConnsPerIP: -1}}, stallWindow)
 	s.trialTimeout = time.Millisecond
 	addr, err := s.Listen("INTERNAL", "127.0.0.1:0", nil)
 	if err != nil {

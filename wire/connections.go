@@ -20,7 +20,7 @@ type Connection struct {
 	SoftwareName, SoftwareVersion string
 	// LoggingIn is true until the TLS handshake and the first login have succeeded.
 	LoggingIn bool
-	// User is what the Session's method "User() string" returned after the first login, if it has that method.
+	// User is what Session.User returned after the first login.
 	User string
 
 	// LastRequest is when the latest request arrived, and LastKey is its API key. Both are zero before the first.
@@ -102,8 +102,8 @@ func (u *usage) noteClient(id string, info *ConnInfo) {
 
 func (u *usage) noteLogin(session Session) {
 	var user string
-	if named, ok := session.(interface{ User() string }); ok {
-		user = named.User()
+	if session != nil {
+		user = session.User()
 	}
 	u.mu.Lock()
 	defer u.mu.Unlock()

@@ -53,14 +53,10 @@ func TestConnections(t *testing.T) {
 	waittest.For(t, func() bool { return len(s.Connections()) == 0 })
 }
 
-type namedPassword struct{ password }
-
-func (*namedPassword) User() string { return "User:alice" }
-
 func TestConnectionHasUserAfterLogin(t *testing.T) {
 	s := prepared(t, Config{Handler: handlerFunc(echo)}, stallWindow)
 	c := dial(t, protect(t, s, &Protection{NewSession: func(*ConnInfo, *tls.ConnectionState) (Session, error) {
-		return &namedPassword{password{ExchangingTokens}}, nil
+		return &password{ExchangingTokens}, nil
 	}}))
 	waittest.For(t, func() bool { return len(s.Connections()) == 1 })
 	if got := s.Connections()[0]; !got.LoggingIn || got.User != "" {

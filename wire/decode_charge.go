@@ -42,7 +42,7 @@ func decodeCharge(frame []byte) int64 {
 
 // checkDecodable refuses a frame that might not fit into memory even if it were alone.
 func (c *conn) checkDecodable(h header) *ending {
-	if h.key == keyProduce && c.srv.spill != nil {
+	if h.key == keyProduce && c.srv.cfg.Spill != nil {
 		return nil // see checkConvertible
 	}
 	limit, times := c.srv.cfg.MaxDecodedBytes, expansion(h)
@@ -60,7 +60,7 @@ var errNoMemory = errors.New("there is memory to convert only")
 // at a time, so only the largest counts.
 func (c *conn) checkConvertible(body []byte, version int16) error {
 	limit := max(freeDecode, c.srv.cfg.MaxDecodedBytes/conversionCost)
-	if c.srv.spill == nil || version >= batchProduce || int64(len(body)) <= limit {
+	if c.srv.cfg.Spill == nil || version >= batchProduce || int64(len(body)) <= limit {
 		return nil
 	}
 	if _, largest, _ := countParts(body, version); int64(largest) > limit { // checkProduce has found no error

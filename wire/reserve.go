@@ -39,7 +39,7 @@ func (c *conn) resize(size int) bool {
 		}
 		c.held += more
 	}
-	if c.srv.spill.Takes(size) {
+	if c.srv.cfg.Spill.Takes(size) {
 		return c.spillFrame(size)
 	}
 	c.rebuffer(size)

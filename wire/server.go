@@ -16,7 +16,6 @@ import (
 
 	"gregor/internal/invariants"
 	"gregor/internal/limits/budget"
-	"gregor/internal/spill"
 )
 
 // ErrShutdown is the context.Cause of a request's context that Shutdown has ended.
@@ -55,12 +54,8 @@ type Server struct {
 	takeover takeover
 	plain    bool // no raw sides, as on systems without; for tests
 
-	brokers      brokerRecognizer // the Handler, or nil if it is not one
-	answers      answerObserver   // may be nil
-	admins       adminRecognizer  // likewise
-	spill        *spill.Area      // nil without a memory limit
-	trials       atomic.Int32     // connections on trial
-	trialTimeout time.Duration    // the constant; tests shorten it
+	trials       atomic.Int32  // connections on trial
+	trialTimeout time.Duration // the constant; tests shorten it
 
 	cores         int
 	largeProduces atomic.Uint64 // see rivals
@@ -106,13 +101,7 @@ func New(cfg Config) (*Server, error) {
 		cfg: cfg, log: cfg.Logger, stall: stallWindow, handshakeTimeout: handshakeTimeout, loginTimeout: loginTimeout,
 		quit: make(chan struct{}), conns: map[*conn]listener{}, perIP: map[netip.Addr]int{}, openOn: map[string]int{},
 	}
-	s.answers, _ = cfg.Handler.(answerObserver)
-	s.brokers, _ = cfg.Handler.(brokerRecognizer)
-	if s.admins, _ = cfg.Handler.(adminRecognizer); s.admins != nil {
-		s.admins.WatchLimits(s.limited)
-	}
-	if h, ok := cfg.Handler.(spiller); ok {
-		s.spill = h.SpillArea()
+	if cfg.Spill != nil {
 		s.buffers.uploads.Limit = uploadBytes
 	}
 	s.trialTimeout = trialTimeout

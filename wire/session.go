@@ -65,6 +65,14 @@ type Session interface {
 	// Token answers a frame without a header. The token is valid until Token returns. Nothing is sent if the
 	// session is Rejected afterwards.
 	Token(token []byte) (response []byte)
+	// BeginKerberos reports whether a frame before the login, which begins with this byte, is the first token of
+	// GSSAPI. That may come without a SaslHandshake.
+	BeginKerberos(first byte) bool
+	// UsesKerberos reports whether the mechanism is GSSAPI. Of its tokens without a header, one may be empty, and the
+	// last gets no response.
+	UsesKerberos() bool
+	// User is asked after the first login, for Connection.User.
+	User() string
 	// Close is called when the connection has ended.
 	Close()
 }
@@ -140,7 +148,7 @@ func (c *conn) loginFrameSize(size int32) *ending {
 	least, most := int32(minFrame), min(c.info.Session.MaxLoginFrame(), c.srv.cfg.MaxFrame)
 	if c.guard.phase == ExchangingTokens {
 		least, c.frame.token, c.frame.checked = 1, true, true
-		if c.usesKerberos() {
+		if c.info.Session.UsesKerberos() {
 			least = 0
 		}
 	}
@@ -179,7 +187,7 @@ func (c *conn) handleInSession() {
 func (c *conn) handleToken() {
 	start := c.in.r + 4
 	response := c.info.Session.Token(c.in.buf.b[start : start+c.frame.size : start+c.frame.size])
-	if c.info.Session.Phase() != Rejected && (len(response) > 0 || !c.usesKerberos()) {
+	if c.info.Session.Phase() != Rejected && (len(response) > 0 || !c.info.Session.UsesKerberos()) {
 		c.startOut()
 		c.out.Buf = append(binary.BigEndian.AppendUint32(c.out.Buf, uint32(len(response))), response...)
 		c.unsent++

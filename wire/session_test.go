@@ -24,7 +24,10 @@ const defaultMaxLoginFrame = 512 << 10
 
 func (p *password) MaxLoginFrame() int32 { return defaultMaxLoginFrame }
 
-func (p *password) Close() {}
+func (p *password) BeginKerberos(byte) bool { return false }
+func (p *password) UsesKerberos() bool      { return false }
+func (p *password) User() string            { return "User:alice" }
+func (p *password) Close()                  {}
 
 func (p *password) Admit(key int16) error {
 	if p.phase != LoggedIn && key != keyAPIVersions && key != kmsg.SASLHandshake.Int16() {

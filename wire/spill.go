@@ -1,7 +1,5 @@
 package wire
 
-import "gregor/internal/spill"
-
 // These bound the disk space of the frames that arrive side by side. Further ones take turns in the memory budget.
 const (
 	uploadBytes = 1 << 30
@@ -9,25 +7,18 @@ const (
 	uploadFreeFactor = 10
 )
 
-// spiller is a Handler that runs under a memory limit. Clients fill a Produce request up to Kafka's 100 MiB and cannot
-// be told of a lower limit, so a frame that is too large for the heap is received into a spilled buffer.
-type spiller interface {
-	// SpillArea is called once, and may return nil.
-	SpillArea() *spill.Area
-}
-
 // startUpload gives a frame that is too large for the heap a spilled buffer for all its need bytes. It then takes
 // nothing from the memory budget until it is whole. Otherwise such frames would arrive one at a time, and with enough
 // senders each would reach its write timeout before the end of its turn.
 func (c *conn) startUpload(need int) bool {
 	size, uploads := c.bufferSize(), &c.srv.buffers.uploads
-	if !c.srv.spill.Takes(need) || c.frame.key != keyProduce || c.budget != &c.srv.budget {
+	if !c.srv.cfg.Spill.Takes(need) || c.frame.key != keyProduce || c.budget != &c.srv.budget {
 		return false
 	}
 	if max(size, c.earned) < provenBytes || !uploads.Take(int64(need)) {
 		return false
 	}
-	b, err := c.srv.spill.AllocateIfFree(need, uploadFreeFactor*uploads.Used())
+	b, err := c.srv.cfg.Spill.AllocateIfFree(need, uploadFreeFactor*uploads.Used())
 	if err != nil {
 		uploads.Release(int64(need))
 		return false
@@ -40,7 +31,7 @@ func (c *conn) startUpload(need int) bool {
 // spillFrame is rebuffer for a size that is too large for the heap. If there is no disk space, it ends the connection
 // and reports false.
 func (c *conn) spillFrame(size int) bool {
-	b, err := c.srv.spill.Allocate(size)
+	b, err := c.srv.cfg.Spill.Allocate(size)
 	if err != nil {
 		c.last = end(reasonHandler, err.Error())
 		return false

@@ -19,17 +19,10 @@ import (
 	"gregor/log/diskturn"
 )
 
-type spillingHandler struct {
-	handlerFunc
-	dirs []string
-}
-
-func (h spillingHandler) SpillArea() *spill.Area {
-	return &spill.Area{HeapBytes: 2 << 20, Dirs: h.dirs}
-}
+func spillArea(dirs []string) *spill.Area { return &spill.Area{HeapBytes: 2 << 20, Dirs: dirs} }
 
 func runningWithLittleMemory(t *testing.T, handle handlerFunc, dirs ...string) (*Server, string) {
-	return running(t, Config{Handler: spillingHandler{handle, dirs}, QueuedBytes: 1 << 20, MaxDecodedBytes: 8 << 20})
+	return running(t, Config{Handler: handle, Spill: spillArea(dirs), QueuedBytes: 1 << 20, MaxDecodedBytes: 8 << 20})
 }
 
 func mappingsIn(t *testing.T, dir string) int {
@@ -115,30 +108,26 @@ func TestSlowUploadHoldsUpNoOther(t *testing.T) {
 	})
 }
 
-// busyDiskHandler spills to a disk that producers wait for.
-type busyDiskHandler struct {
-	spillingHandler
+// busyDisk is a disk that producers wait for.
+type busyDisk struct {
+	dirs []string
 	disk *diskturn.Disk
 }
 
-func (h busyDiskHandler) Usable() []string { return h.dirs }
+func (h busyDisk) Usable() []string { return h.dirs }
 
-func (h busyDiskHandler) DiskOf(string) *diskturn.Disk {
+func (h busyDisk) DiskOf(string) *diskturn.Disk {
 	h.disk.Awaited(0, 4096, time.Millisecond)
 	return h.disk
-}
-
-func (h busyDiskHandler) SpillArea() *spill.Area {
-	area := h.spillingHandler.SpillArea()
-	area.Follow(h, nil)
-	return area
 }
 
 func TestSpilledFramesTakeTurnsOnTheDisk(t *testing.T) {
 	const size = 6 << 20
 	for name, uploads := range map[string]int64{"an upload": 0, "beyond the upload limit": uploadBytes} {
-		h := busyDiskHandler{spillingHandler{echo, []string{t.TempDir()}}, &diskturn.Disk{}}
-		s, addr := running(t, Config{Handler: h, QueuedBytes: 1 << 20, MaxDecodedBytes: 8 << 20})
+		h := busyDisk{[]string{t.TempDir()}, &diskturn.Disk{}}
+		area := spillArea(h.dirs)
+		area.Follow(h, nil)
+		s, addr := running(t, Config{Handler: handlerFunc(echo), Spill: area, QueuedBytes: 1 << 20, MaxDecodedBytes: 8 << 20})
 		s.buffers.uploads.Take(uploads)
 		c := dial(t, addr)
 		c.send(frame(produceRequest(9, -1, size), 1))

@@ -33,10 +33,8 @@ func (t *trigger) set() {
 // Sync waits until what is unsynced in all logs is durable, or is known not to be. After an unclean stop that is all above the recovery points, and
 // brings the high watermarks to where readers saw them.
 func (d *Dir) Sync(ctx context.Context) error {
-	if c, ok := d.committer.(interface{ Flush(context.Context) error }); ok {
-		if err := c.Flush(ctx); err != nil {
-			return err
-		}
+	if err := d.committer.Flush(ctx); err != nil {
+		return err
 	}
 	return d.drainCommitLog(ctx)
 }

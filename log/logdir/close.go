@@ -61,15 +61,13 @@ func (d *Dir) halt() bool {
 // closeLogs syncs everything in one round, closes the logs, and syncs the indexes and snapshots that they wrote.
 func (d *Dir) closeLogs() error {
 	all := d.Partitions()
-	if c, ok := d.committer.(interface{ Flush(context.Context) error }); ok {
-		for _, p := range all {
-			if p.store != nil {
-				d.committer.Dirty(p.store)
-			}
+	for _, p := range all {
+		if p.store != nil {
+			d.committer.Dirty(p.store)
 		}
-		if err := c.Flush(context.Background()); err != nil {
-			d.opts.Logger.Warn("logs are synced one by one", "error", err)
-		}
+	}
+	if err := d.committer.Flush(context.Background()); err != nil {
+		d.opts.Logger.Warn("logs are synced one by one", "error", err)
 	}
 	errs := make([]error, len(all))
 	_ = d.parallel(len(all), func(i int) error { // each is closed, whatever becomes of the others

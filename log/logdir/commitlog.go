@@ -88,13 +88,10 @@ func (d *Dir) setAsideStaleCommitLog() error {
 
 // openCommitLog comes before any log is opened.
 func (d *Dir) openCommitLog(found *commitlog.Contents) {
-	wrote := func(commitlog.Write) {}
-	if c, ok := d.committer.(*commit.Committer); ok {
-		wrote = c.CountWrite
-	}
 	d.syncPoints.Open(d.opts.Logger)
 	d.commitLog = commitlog.Open(commitlog.Options{
-		FS: d.opts.FS, Dir: d.Path(), MaxBytes: d.opts.CommitLogBytes, Logger: d.opts.Logger, InUse: d.Touch, Wrote: wrote,
+		FS: d.opts.FS, Dir: d.Path(), MaxBytes: d.opts.CommitLogBytes, Logger: d.opts.Logger, InUse: d.Touch,
+		Wrote:      d.committer.CountWrite,
 		Memory:     debug.SetMemoryLimit(-1) / int64(max(len(d.siblings), 1)), // a negative value only reads the limit
 		SyncPoints: d.syncPoints,
 		Disk:       d.disk(),
@@ -175,21 +172,16 @@ func (d *Dir) commitLogStats() commit.Stats {
 	return commit.Stats{CommitLog: commit.CommitLogStats(d.commitLog.Stats())}
 }
 
-// partitionCommitter is the Committer of one log.
-type partitionCommitter struct {
-	*gate
-	id     TopicPartition
-	shared *commitlog.Partition
-}
-
-func (d *Dir) committerOf(p *Partition, together *gate) partitionCommitter {
+func (d *Dir) committerOf(p *Partition, together *gate) log.Committer {
 	shared := d.commitLog.Partition(p.id.String())
 	shared.SetTopicID(p.topicID)
-	return partitionCommitter{together, p.id, shared}
+	id := p.id
+	return log.Committer{
+		Dirty: together.dirty, Hurry: together.hurry, Pacer: d.committer.Pacer(), CommitLog: shared,
+		Appended: d.appended, HighWatermarkMoved: d.highMoved.set,
+		RecordContents: func(durably bool) error { return d.recordContentsOf(id, durably) },
+	}
 }
-
-// CommitLog returns the log's place in the commit log.
-func (c partitionCommitter) CommitLog() *commitlog.Partition { return c.shared }
 
 // syncDeletion makes the deletion of partitions durable, and only then gives up their records in the commit log.
 func (d *Dir) syncDeletion(deleted []*commitlog.Partition) error {

@@ -40,7 +40,7 @@ type Dir struct {
 	device         uint64 // of its file system, if it belongs to a Set and that is known
 
 	handles   *log.HandleCache
-	committer Committer
+	committer *commit.Committer
 	ownCommit *commit.Committer // nil if the committer was handed in
 	ownHandle *log.HandleCache  // nil if the cache was handed in
 

@@ -3,17 +3,16 @@ package logdir
 import (
 	"iter"
 
-	"gregor/log/commit"
 	"gregor/log/diskturn"
 	"gregor/log/vfs"
 )
 
-// disk returns nil if the directory was given another kind of committer.
+// disk returns nil until the logs are opened.
 func (d *Dir) disk() *diskturn.Disk {
-	if c, ok := d.committer.(*commit.Committer); ok {
-		return c.Pacer().Disk()
+	if d.committer == nil {
+		return nil
 	}
-	return nil
+	return d.committer.Pacer().Disk()
 }
 
 // Disks yields each file system once, with the path of its first usable directory.

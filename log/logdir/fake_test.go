@@ -20,7 +20,7 @@ import (
 type fakeLog struct {
 	fsys      vfs.FS
 	file      vfs.File
-	committer interface{ Dirty(commit.Source) }
+	committer log.Committer
 	opts      log.Options
 
 	mu        sync.Mutex

@@ -7,7 +7,7 @@ import (
 	"gregor/log/commit"
 )
 
-// gate is the Committer that logs get. Logs that are opened or made together have one, which holds back what they report until all are
+// gate stands between logs and their committer. Logs that are opened or made together have one, which holds back what they report until all are
 // there: else the first would start a sync, and a thousand logs would take dozens of syncs instead of one or two. It also counts new
 // bytes as a reason for a checkpoint.
 type gate struct {
@@ -18,7 +18,7 @@ type gate struct {
 	held []commit.Source
 }
 
-func (g *gate) Dirty(s commit.Source) {
+func (g *gate) dirty(s commit.Source) {
 	g.dir.Touch()
 	if !g.open.Load() && g.hold(s) {
 		return
@@ -26,22 +26,11 @@ func (g *gate) Dirty(s commit.Source) {
 	g.dir.committer.Dirty(s)
 }
 
-// HighWatermarkMoved schedules a checkpoint of the high watermarks.
-func (g *gate) HighWatermarkMoved() { g.dir.highMoved.set() }
-
-// Hurry opens the gate early, because the logs behind it have used up the files that may be open with unsynced writes.
-func (g *gate) Hurry() {
+// hurry opens the gate early, because the logs behind it have used up the files that may be open with unsynced writes.
+func (g *gate) hurry() {
 	if !g.open.Load() {
 		g.release()
 	}
-}
-
-// Pacer returns the pacer of the directory's committer, or nil if it has none.
-func (g *gate) Pacer() *commit.Pacer {
-	if c, ok := g.dir.committer.(*commit.Committer); ok {
-		return c.Pacer()
-	}
-	return nil
 }
 
 // hold keeps s for release; false if that was already.

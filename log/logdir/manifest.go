@@ -213,13 +213,13 @@ func (d *Dir) recordContents(durably bool, all ...*Partition) error {
 	return err
 }
 
-// RecordContents implements the method of that name in log.Options.Committer.
-func (c partitionCommitter) RecordContents(durably bool) error {
-	p, ok := c.dir.Get(c.id)
+// recordContentsOf is log.Committer.RecordContents.
+func (d *Dir) recordContentsOf(id TopicPartition, durably bool) error {
+	p, ok := d.Get(id)
 	if !ok {
 		return nil // it is being deleted
 	}
-	return c.dir.recordContents(durably, p)
+	return d.recordContents(durably, p)
 }
 
 // replaceVanished gives each expected partition whose directory is gone an empty one, so that its log reports what it

@@ -57,7 +57,7 @@ type Options struct {
 	// Handles and Committer are shared with other directories on the same file system; nil: the Dir has its own. They are
 	// closed by whoever made them, after the Dir.
 	Handles   *log.HandleCache
-	Committer Committer
+	Committer *commit.Committer
 
 	// Offline is log.Options.Offline of each log. A Set also calls it when it has opened such a log again.
 	Offline func()
@@ -92,11 +92,6 @@ type Options struct {
 
 	open         opener // tests have logs of their own
 	renewalBytes int64  // and renew the hints sooner
-}
-
-// Committer is commit.Committer.
-type Committer interface {
-	Dirty(commit.Source)
 }
 
 // store is what a Dir needs of a *log.Log.

@@ -32,9 +32,9 @@ type growth struct {
 	due   trigger
 }
 
-// Appended is called by the logs.
-func (g *gate) Appended(bytes int) {
-	if grown := &g.dir.grown; grown.bytes.Add(int64(bytes)) >= g.dir.opts.renewalBytes {
+// appended is called by the logs.
+func (d *Dir) appended(bytes int) {
+	if grown := &d.grown; grown.bytes.Add(int64(bytes)) >= d.opts.renewalBytes {
 		grown.due.set()
 	}
 }

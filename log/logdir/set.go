@@ -85,24 +85,23 @@ func (s *Set) WasClean() bool {
 	return true
 }
 
-// offlineError says why a directory is not in use.
-type offlineError struct {
-	path  string
-	cause error
+// OfflineError says why a directory is not in use.
+type OfflineError struct {
+	Dir string
+	Err error
 }
 
-func (e offlineError) Error() string {
-	return fmt.Sprintf("log directory %s is offline: %v", e.path, e.cause)
+func (e OfflineError) Error() string {
+	return fmt.Sprintf("log directory %s is offline: %v", e.Dir, e.Err)
 }
-func (e offlineError) Unwrap() error { return e.cause }
-func (e offlineError) Dir() string   { return e.path }
+func (e OfflineError) Unwrap() error { return e.Err }
 
 // Offline joins why directories are not in use, nil if all are.
 func (s *Set) Offline() error {
 	var errs []error
 	for _, m := range s.all() {
 		if m.dir == nil {
-			errs = append(errs, offlineError{m.path, m.err})
+			errs = append(errs, OfflineError{m.path, m.err})
 		}
 	}
 	return errors.Join(errs...)

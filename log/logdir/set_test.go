@@ -13,6 +13,7 @@ import (
 	"testing"
 
 	"gregor/internal/testkit/seedtest"
+	"gregor/log/commit"
 	"gregor/log/vfs"
 	"gregor/log/vfs/crashfs"
 	"gregor/log/vfs/faultfs"
@@ -283,7 +284,7 @@ func (d device) Device(dir string) (uint64, error) {
 // TestSetCommitters: directories of one device share a committer.
 func TestSetCommitters(t *testing.T) {
 	s := mustOpenSet(t, setOptions(device{crashfs.New()}, 3))
-	seen := map[Committer][]string{}
+	seen := map[*commit.Committer][]string{}
 	for _, d := range s.live() {
 		seen[d.committer] = append(seen[d.committer], d.Path())
 	}

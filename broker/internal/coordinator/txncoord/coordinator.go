@@ -2,7 +2,6 @@ package txncoord
 
 import (
 	"context"
-	"time"
 
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
@@ -57,19 +56,12 @@ type Coordinator struct {
 // New returns a coordinator that is not started yet.
 func New(conf Config) *Coordinator {
 	c := &Coordinator{config: conf, limits: txnConfig(conf.Settings())}
-	c.limits.Clock = expiryClock{&c.config}
+	c.limits.Earliest, c.limits.KeepsID = conf.Earliest, conf.KeepsID
 	c.recovery = newMarkerRecovery(c)
 	c.markers.brokers = make(map[int32]*brokerQueue)
 	c.Runtime = coordinator.New(conf.Config, coordinator.Definition(systemtopic.Transactions, conf.Settings()), c.newShard)
 	return c
 }
-
-// expiryClock implements txn.Config.Clock.
-type expiryClock struct{ config *Config }
-
-func (c expiryClock) Earliest() time.Time { return c.config.Earliest() }
-
-func (c expiryClock) KeepsID(updatedMs int64) bool { return c.config.KeepsID(updatedMs) }
 
 func txnConfig(s *config.Server) txn.Config {
 	return txn.Config{

@@ -108,8 +108,11 @@ type identity struct{ principal api.Principal }
 func (i identity) Identity() (api.Principal, bool) {
 	return i.principal, i.principal != api.Anonymous()
 }
-func (identity) Phase() wire.Phase    { return wire.LoggedIn }
-func (identity) MaxLoginFrame() int32 { return 0 }
-func (identity) Admit(int16) error    { return nil }
-func (identity) Token([]byte) []byte  { return nil }
-func (identity) Close()               {}
+func (identity) Phase() wire.Phase       { return wire.LoggedIn }
+func (identity) MaxLoginFrame() int32    { return 0 }
+func (identity) Admit(int16) error       { return nil }
+func (identity) Token([]byte) []byte     { return nil }
+func (identity) BeginKerberos(byte) bool { return false }
+func (identity) UsesKerberos() bool      { return false }
+func (i identity) User() string          { return i.principal.String() }
+func (identity) Close()                  {}

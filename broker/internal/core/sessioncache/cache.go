@@ -57,15 +57,10 @@ func (c *Cache) Stats() Stats {
 	return Stats{Sessions: len(c.sessions), Partitions: c.partitions, Evicted: c.evicted}
 }
 
-// Begin starts a request of any version; below v7 there are no sessions. Follower says that another broker asks, whose session is worth more
-// than a consumer's. The error is an *Error. The request's topic names are kept, nothing else of it.
-func (c *Cache) Begin(req *kmsg.FetchRequest, follower bool, now time.Time) (*Context, error) {
-	return c.BeginAs("", req, follower, now)
-}
-
-// BeginAs is like Begin for a request of a user. The sessions of other users do not exist for it: it can neither
-// continue nor close them.
-func (c *Cache) BeginAs(user string, req *kmsg.FetchRequest, follower bool, now time.Time) (*Context, error) {
+// Begin starts a user's request of any version; below v7 there are no sessions. The sessions of other users do not
+// exist for it: it can neither continue nor close them. follower says that another broker asks, whose session is worth
+// more than a consumer's. The error is an *Error. The request's topic names are kept, nothing else of it.
+func (c *Cache) Begin(user string, req *kmsg.FetchRequest, follower bool, now time.Time) (*Context, error) {
 	id, epoch := req.SessionID, req.SessionEpoch
 	if req.Version < 7 {
 		id, epoch = 0, epochNone

@@ -21,7 +21,7 @@ func many(n int) []string {
 // try asks for a session with n partitions and returns its id.
 func try(t *testing.T, c *Cache, n int, follower bool, now time.Time) int32 {
 	t.Helper()
-	ctx, err := c.Begin(request(0, 0, many(n)...), follower, now)
+	ctx, err := c.Begin("", request(0, 0, many(n)...), follower, now)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -156,7 +156,7 @@ func TestSteadyStateAllocatesNothing(t *testing.T) {
 	got := testing.AllocsPerRun(100, func() {
 		epoch++
 		req.SessionEpoch = epoch
-		ctx, err := c.Begin(req, false, start)
+		ctx, err := c.Begin("", req, false, start)
 		if err != nil {
 			t.Fatal(err)
 		}
@@ -182,7 +182,7 @@ func TestConcurrentUse(t *testing.T) {
 			var id, epoch int32
 			for i := range 300 {
 				now := start.Add(time.Duration(i) * time.Second)
-				ctx, err := c.Begin(request(id, epoch, many(1+r.IntN(4))...), g == 0, now)
+				ctx, err := c.Begin("", request(id, epoch, many(1+r.IntN(4))...), g == 0, now)
 				if err != nil {
 					id, epoch = 0, 0
 					continue
@@ -290,7 +290,7 @@ func compare(t *testing.T, ctx *Context, model []int32) {
 
 func BenchmarkIncremental1000(b *testing.B) {
 	c := New(10)
-	ctx, err := c.Begin(request(0, 0, many(1000)...), false, start)
+	ctx, err := c.Begin("", request(0, 0, many(1000)...), false, start)
 	if err != nil {
 		b.Fatal(err)
 	}
@@ -299,7 +299,7 @@ func BenchmarkIncremental1000(b *testing.B) {
 	b.ReportAllocs()
 	for b.Loop() {
 		req.SessionEpoch = nextEpoch(req.SessionEpoch)
-		ctx, err := c.Begin(req, false, start)
+		ctx, err := c.Begin("", req, false, start)
 		if err != nil {
 			b.Fatal(err)
 		}

@@ -76,7 +76,7 @@ func read(c *Context) []string {
 // begin is Begin without an error.
 func begin(t *testing.T, c *Cache, r *kmsg.FetchRequest, now time.Time) *Context {
 	t.Helper()
-	ctx, err := c.Begin(r, false, now)
+	ctx, err := c.Begin("", r, false, now)
 	if err != nil {
 		t.Fatalf("session %d epoch %d: %v", r.SessionID, r.SessionEpoch, err)
 	}
@@ -105,7 +105,7 @@ func open(t *testing.T, c *Cache, now time.Time, parts ...string) int32 {
 
 func wantError(t *testing.T, c *Cache, r *kmsg.FetchRequest, want *Error) {
 	t.Helper()
-	ctx, err := c.Begin(r, false, start)
+	ctx, err := c.Begin("", r, false, start)
 	if !errors.Is(err, want) || ctx != nil {
 		t.Fatalf("session %d epoch %d: got %v, want %v", r.SessionID, r.SessionEpoch, err, want)
 	}

@@ -163,7 +163,7 @@ func (f *fetch) start(ctx context.Context) wire.Reply {
 // newFetch turns a request, with its session, into the partitions to read.
 func (h *Handler) newFetch(r *kmsg.FetchRequest, req api.Request) (*fetch, error) {
 	now, from := time.Now(), senderOf(r)
-	session, err := h.sessions.BeginAs(req.Principal.Name, r, req.FromBroker, now)
+	session, err := h.sessions.Begin(req.Principal.Name, r, req.FromBroker, now)
 	if err != nil {
 		return nil, err
 	}

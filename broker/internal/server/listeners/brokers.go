@@ -10,15 +10,16 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"gregor/broker/internal/core/api"
 	"gregor/broker/internal/core/peers"
 	"gregor/internal/protocol"
 	"gregor/wire"
 )
 
-// BrokerRecognizer is a wire.Handler that tells its server which connections are from the nodes of the cluster, so that
-// the limits of addresses apply to everyone else.
+// BrokerRecognizer tells the server which connections are from the nodes of the cluster, so that the limits of
+// addresses apply to everyone else.
 type BrokerRecognizer struct {
-	*LimitWatcher
+	Router    *api.Router
 	Listeners *Set
 }
 

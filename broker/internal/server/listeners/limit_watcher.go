@@ -14,7 +14,6 @@ import (
 	"gregor/internal/problem/advice"
 	"gregor/internal/protocol"
 	"gregor/internal/protocol/traits"
-	"gregor/internal/spill"
 	"gregor/wire"
 )
 
@@ -25,24 +24,12 @@ const (
 	maxNamed = 3
 )
 
-// LimitWatcher is a wire.Handler that lets gregor's commands in above max.connections, and reports the clients that use
-// up a limit of connections.
+// LimitWatcher lets gregor's commands in above max.connections, and reports the clients that use up a limit of
+// connections.
 type LimitWatcher struct {
-	wire.Handler
 	Router   *api.Router
 	Refusals *refusal.Log
-	// Spill is nil without a memory limit.
-	Spill *spill.Area
-
-	counted func() (wire.Limits, []wire.Connection)
-}
-
-// SpillArea is called by wire.New.
-func (w *LimitWatcher) SpillArea() *spill.Area { return w.Spill }
-
-// WatchLimits is called by wire.New.
-func (w *LimitWatcher) WatchLimits(counted func() (wire.Limits, []wire.Connection)) {
-	w.counted = counted
+	Server   *wire.Server
 }
 
 // ProduceRefused is called by package wire for a request that it has not passed on.
@@ -76,7 +63,7 @@ func (w *LimitWatcher) MayBeFromAdmin(req *wire.Request) bool {
 
 // Problems is the health check.
 func (w *LimitWatcher) Problems(broker int32) []problem.Problem {
-	limits, conns := w.counted()
+	limits, conns := w.Server.Limited()
 	all := limitProblems(broker, "max.connections", limits.MaxConns, conns)
 	byListener, byAddress := map[string][]wire.Connection{}, map[netip.Addr][]wire.Connection{}
 	for _, c := range conns {

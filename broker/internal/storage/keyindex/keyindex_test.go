@@ -222,7 +222,7 @@ func TestAMovedLog(t *testing.T) {
 	m.writeKeys("a", "b")
 	m.catchUp()
 	must(t, m.FS.MkdirAll("/other/t-0"))
-	must(t, m.log.NewMove("/other/t-0").Finish(t.Context(), nil, func() (string, error) { return "/other/t-0", nil }))
+	must(t, m.log.NewMove("/other/t-0").Finish(t.Context(), log.Committer{}, func() (string, error) { return "/other/t-0", nil }))
 	m.wantRead("a", 2)
 	m.catchUp()
 	m.wantRead("a", 1)

@@ -21,10 +21,11 @@ type Config struct {
 	// PreferVersion0 writes records in the format that Kafka 2.8 reads, unless a transaction needs the newer one. That
 	// Kafka stops loading a partition at the first newer record, and then serves it as if the rest were not there.
 	PreferVersion0 bool
-	// Clock, if set, limits Instant.Wall where that is compared with a stored time, so that a wall clock that may be
-	// ahead ends no transaction and no id early. If it has a method KeepsID(updatedMs int64) bool, an id does not
-	// expire while that returns true for the time of its last change.
-	Clock interface{ Earliest() time.Time }
+	// Earliest, if set, limits Instant.Wall where that is compared with a stored time, so that a wall clock that may be
+	// ahead ends no transaction and no id early.
+	Earliest func() time.Time
+	// KeepsID, if set, keeps an id from expiring while it returns true for the time of the id's last change.
+	KeepsID func(updatedMs int64) bool
 }
 
 // Instant is the time of an event on both clocks.

@@ -222,10 +222,10 @@ func (t *Txn) enter(s *step, to meta) {
 
 // earliest returns how late it is at least, in milliseconds since 1970.
 func (t *Txn) earliest(s *step) int64 {
-	if t.conf.Clock == nil {
+	if t.conf.Earliest == nil {
 		return s.Wall
 	}
-	return min(s.Wall, t.conf.Clock.Earliest().UnixMilli())
+	return min(s.Wall, t.conf.Earliest().UnixMilli())
 }
 
 // roundUp is the next multiple of every after at: what is due is looked for at intervals.
@@ -313,7 +313,7 @@ func (t *Txn) reschedule(s *step) {
 
 // expire removes the id with a tombstone.
 func (t *Txn) expire(s *step) {
-	if c, ok := t.conf.Clock.(interface{ KeepsID(int64) bool }); ok && c.KeepsID(t.meta.updated) {
+	if t.conf.KeepsID != nil && t.conf.KeepsID(t.meta.updated) {
 		t.expiry = s.Timer + max(t.conf.ExpireEvery, time.Millisecond)
 		return
 	}

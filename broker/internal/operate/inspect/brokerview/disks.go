@@ -12,6 +12,7 @@ import (
 	"gregor/internal/files/ownership"
 	"gregor/internal/problem"
 	"gregor/internal/problem/advice"
+	"gregor/log/logdir"
 )
 
 // When free space becomes a problem.
@@ -99,8 +100,8 @@ func (a *Reporter) offlineDirs() (dirs []LogDir) {
 		return nil
 	}
 	for _, err := range joined.Unwrap() {
-		if offline, ok := err.(interface{ Dir() string }); ok {
-			dirs = append(dirs, LogDir{Path: offline.Dir(), Error: ownership.Explain(errors.Unwrap(err)).Error()})
+		if offline, ok := errors.AsType[logdir.OfflineError](err); ok {
+			dirs = append(dirs, LogDir{Path: offline.Dir, Error: ownership.Explain(offline.Err).Error()})
 		}
 	}
 	return dirs
