@@ -209,8 +209,8 @@ func (m Loss) overlaps(from, to int64) bool { return max(m.From, from) < min(m.T
 // FirstMissing returns the first offset at or above from that is known to be in one of Losses, or math.MaxInt64. It is
 // below StartOffset if the oldest segments are missing.
 //
-// Fetch skips such offsets, but their files may still be put back. A caller that reads each offset only once, or deletes
-// what it has read, must therefore stop there.
+// Fetch skips such offsets, but their files may still be put back. A caller that reads each offset only once, or
+// deletes what it has read, must therefore stop there.
 func (l *Log) FirstMissing(from int64) int64 {
 	for _, m := range l.Losses() {
 		if m.overlaps(from, math.MaxInt64) {

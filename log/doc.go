@@ -8,13 +8,16 @@
 //   - [Log.TruncateTo] (truncate.go) cuts the log at a batch boundary.
 //   - A [Slice] (slice.go) is the file, position and size that the broker passes to sendfile.
 //
+// The package can be imported, but its API is not frozen and may change with any release. The same holds for the
+// packages below it, except vfs and vfs/faultfs.
+//
 // # Files
 //
 // The files without a prefix are the plain log:
 //
 //	types     log.go, api.go (errors, results), options.go, segment.go, position.go, index.go, indexload.go
 //	write     append.go, appendset.go (magic 0 and 1), roll.go, highwatermark.go, watch.go (waiting for offsets)
-//	read      read.go, fetch.go (records with their watermarks and aborted transactions), search.go, timestamp.go,
+//	read      fetch.go (records with their watermarks and aborted transactions), read.go, search.go, timestamp.go,
 //	          scan.go, slice.go, entries.go (reading a slice into memory)
 //	delete    truncate.go, retention.go, forecast.go, discard.go (log start offset), clock.go (Tick, ages),
 //	          erase.go (deleted records in segments that stay)

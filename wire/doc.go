@@ -1,6 +1,8 @@
 // Package wire is the Kafka protocol front end: frames, headers, versions, connections and answers. It knows no topic and no log; what a request
 // means is the Handler's business. Message bodies are kmsg types.
 //
+// The package can be imported, but its API is not frozen and may change with any release.
+//
 // One goroutine serves a connection: it reads a request, calls the Handler, writes the answer, in request order. A request whose answer is not ready
 // (a produce that waits for its sync, a fetch that waits for data) leaves a Pending in the connection's queue; the goroutine then waits for
 // either the next frame or Request.Wake (see conn.wake for why no wake is lost). Only requests whose Reply says Pipeline are handled while an
@@ -8,7 +10,7 @@
 // Between fetches that follow each other closely, that may take up to 80 ms; see shortWait.
 //
 // The broker's Produce handler may leave the sync of its appends to the connection, which then commits once for all
-// requests that it has received. It does so on its own goroutine if it has nothing else to do; see commit.go.
+// requests that it has received. It does so on its own goroutine if it has nothing else to do; see [Deferred].
 //
 // A large Produce request may have a [Precheck], which runs beside the handling of the previous one; see precheck.go.
 //

@@ -20,7 +20,7 @@ import (
 )
 
 // Unreplayed returns the partitions of a log directory whose segments may lack acknowledged records, because those are
-// still in its commit log. Open, OpenSet and Replay replay them. It takes no lock and changes nothing; beside a running
+// still in its commit log. OpenSet and Replay replay them. It takes no lock and changes nothing; beside a running
 // broker the result means nothing.
 func Unreplayed(fsys vfs.FS, dir string) ([]TopicPartition, error) {
 	if _, err := fsys.Stat(filepath.Join(dir, markerFile)); err == nil {

@@ -34,7 +34,7 @@ type Dir struct {
 	// unnamed says that meta.properties is to be written, fresh that there is none.
 	unnamed, fresh bool
 	lock           io.Closer
-	read           checkpointSet // as found by Open
+	read           checkpointSet // as found by OpenSet
 	manifest       *manifest.Manifest
 	siblings       []*Dir // all directories of the Set, including this one
 	device         uint64 // of its file system, if it belongs to a Set and that is known
@@ -54,7 +54,7 @@ type Dir struct {
 	grown     growth
 	ceilings  ceilings
 	removal   removalQueue
-	futures   []futureDir             // found by Open
+	futures   []futureDir             // found by OpenSet
 	strays    []string                // likewise
 	vanished  map[TopicPartition]bool // likewise; see findVanished
 	stop      chan struct{}
@@ -371,9 +371,9 @@ func (d *Dir) begin() error {
 
 func (d *Dir) end() { d.mu.calls.Done() }
 
-// syncAtStart makes the files that Open has found durable. A directory that was just unpacked or copied may be only in
-// the page cache, although its checkpoints call it synced, and no later sync would cover its old segments. Nothing in
-// the files tells a copy from the original, so this syncfs is made whatever it costs.
+// syncAtStart makes the files that OpenSet has found durable. A directory that was just unpacked or copied may be only
+// in the page cache, although its checkpoints call it synced, and no later sync would cover its old segments. Nothing
+// in the files tells a copy from the original, so this syncfs is made whatever it costs.
 func (d *Dir) syncAtStart() {
 	if len(d.mu.partitions) == 0 {
 		return

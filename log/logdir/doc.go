@@ -13,7 +13,7 @@
 // the Set, which keeps the checkpoints at or below the cut from before the first file changes until the last has.
 //
 // Commit log. Most appends to all logs are acknowledged by synced writes to `gregor-commitlog`, and their segments
-// are synced later. Open replays it after a crash, and a clean stop removes it. Replay does both for directories
+// are synced later. OpenSet replays it after a crash, and a clean stop removes it. Replay does both for directories
 // that are not opened.
 //
 // Errors that pass. A log that goes offline or does not open because of a full disk, a lack of file handles or a missing
@@ -24,7 +24,7 @@
 // Goroutines. Besides those of its commit log, a Dir owns three: one writes checkpoints a while after something moved,
 // one renews them and the hints of the logs after many bytes, and one removes deleted directories. They sleep without a
 // timer while there is nothing to do, and end with Close or Abandon. After a crash, a fourth checks transaction indexes.
-// Create, Open and Close use up to Options.Parallel more while they run.
+// Create, OpenSet and Close use up to Options.Parallel more while they run.
 //
 // Locks. Dir.mu guards the set of partitions and is held over nothing. checkpoints.mu lets one goroutine write the files at a time
 // and is held over their syncs; no append or read takes it. Set.placing is held by Set.Create.

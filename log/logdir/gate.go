@@ -7,9 +7,9 @@ import (
 	"gregor/log/commit"
 )
 
-// gate stands between logs and their committer. Logs that are opened or made together have one, which holds back what they report until all are
-// there: else the first would start a sync, and a thousand logs would take dozens of syncs instead of one or two. It also counts new
-// bytes as a reason for a checkpoint.
+// gate stands between logs and their committer. Logs that are opened or made together have one, which holds back what
+// they report until all are there: else the first would start a sync, and a thousand logs would take dozens of syncs
+// instead of one or two. It also counts new bytes as a reason for a checkpoint.
 type gate struct {
 	dir  *Dir
 	open atomic.Bool

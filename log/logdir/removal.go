@@ -85,7 +85,7 @@ func (q *removalQueue) next(now time.Time) (path string, wait time.Duration) {
 	return first.path, 0
 }
 
-// runRemovals removes deleted directories. What is left at a stop is found again by the next Open.
+// runRemovals removes deleted directories. What is left at a stop is found again by the next OpenSet.
 func (d *Dir) runRemovals() {
 	for {
 		path, wait := d.removal.next(d.opts.Now())

@@ -140,7 +140,7 @@ type noLock struct{}
 
 func (noLock) Close() error { return nil }
 
-// Lock takes the lock of a directory and undoes interrupted renames, as Open does. ErrInUse when a broker has it.
+// Lock takes the lock of a directory and undoes interrupted renames, as OpenSet does. ErrInUse when a broker has it.
 func Lock(fsys vfs.FS, dir string) (io.Closer, error) {
 	lock, err := fsys.Lock(filepath.Join(dir, lockFile))
 	if errors.Is(err, vfs.ErrLocked) {

@@ -41,7 +41,7 @@ type kind struct {
 // asideSuffix and a number end the name that File gives.
 const asideSuffix = ".aside"
 
-// kinds lists what is set aside in a log directory itself. Package kept lists the files of a partition.
+// kinds lists what is set aside in a log directory itself. log.KeptKindOf has the files of a partition.
 var kinds = []kind{
 	{fileOfLogDir, "*" + log.UnreplayedExt, true, "the newest records of a partition that was gone after a crash"},
 	{fileOfLogDir, "gregor-commitlog.stale", false, "a commit log that was damaged or out of date"},

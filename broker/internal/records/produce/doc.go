@@ -7,7 +7,7 @@
 // as clients expect.
 //
 // An acks=all batch is appended without waking the committer. The connection commits once for all requests that it has
-// received; see package deferred.
+// received; see wire.Deferred.
 //
 // The package has no locks or goroutines. Everything but a wire.Precheck runs on the connection's goroutine, and
 // transactional batches are appended under a txncoord.Guard.
