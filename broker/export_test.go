@@ -78,10 +78,7 @@ func TestExportOfOurOwn(t *testing.T) {
 	b := brokertest.Start(t, dir, "broker.id", "5")
 	b.Dial().CreateTopic("mine", 2, "cleanup.policy", "compact")
 	id := b.Topic("mine").ID
-	rate := "1024"
-	if _, err := b.Controller().AlterEntity(t.Context(), "/config/users/u/clients/c", map[string]*string{"producer_byte_rate": &rate}); err != nil {
-		t.Fatal(err)
-	}
+	brokertest.EditConfig(t, b.Controller(), "/config/users/u/clients/c", "producer_byte_rate", "1024")
 	b.Stop()
 	left, err := broker.ExportKRaft(t.Context(), broker.Export{Dirs: []string{dir}, Release: "4.1"})
 	if err != nil {

@@ -7,7 +7,6 @@ import (
 	"testing"
 
 	"gregor/broker"
-	"gregor/broker/internal/core/controller"
 	"gregor/broker/internal/testkit/brokertest"
 	"gregor/internal/meta"
 	"gregor/internal/meta/kraft"
@@ -17,9 +16,7 @@ func TestDynamicRetentionIsExportedAndAdopted(t *testing.T) {
 	dir := t.TempDir()
 	b := brokertest.Start(t, dir)
 	b.Dial().CreateTopic("t", 1)
-	if err := b.Controller().AlterBrokerConfig(t.Context(), controller.ClusterDefault, map[string]string{"log.retention.ms": "-1"}); err != nil {
-		t.Fatal(err)
-	}
+	brokertest.EditConfig(t, b.Controller(), meta.DefaultBrokerConfigPath, "log.retention.ms", "-1")
 	b.Stop()
 	var script strings.Builder
 	e := broker.Export{Dirs: []string{dir}}

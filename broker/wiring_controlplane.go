@@ -46,9 +46,11 @@ func (b *instance) startControlPlane(ctx context.Context, s *services) error {
 	}
 	peers := b.newPeerPool()
 	b.testHook.Visit(&peers)
+	planner := b.store.NewPlanner()
 	admin := topics.New(topics.Config{
 		Replicas:   b.replicas,
 		Controller: b.store.Controller,
+		Planner:    planner,
 		Tree:       b.store.Tree,
 		Cluster:    b.cluster,
 		Peers:      peers,
@@ -67,7 +69,7 @@ func (b *instance) startControlPlane(ctx context.Context, s *services) error {
 	b.checks.Add(admin.InternalTopicProblems)
 	b.checks.Add(admin.ValidationProblems)
 	s.controlPlane = controlPlaneParts{peers: peers, topics: admin, compared: b.newComparer()}
-	b.testHook.Visit(&admin, &s.controlPlane.member)
+	b.testHook.Visit(&admin, &planner, &s.controlPlane.member)
 	if b.conf.InCluster() {
 		return nil // the active controller resumes deletions
 	}

@@ -68,5 +68,5 @@ type Change struct {
 // Metadata is the part of controller.Controller that a Mover uses.
 type Metadata interface {
 	Commit(ctx context.Context, ops ...meta.Op) error
-	UpdateConfig(ctx context.Context, path string, update func(map[string]string, controller.StoreConfig) error) error
+	UpdateConfig(ctx context.Context, path string, update func(map[string]string, controller.ConfigUpdate) error) error
 }

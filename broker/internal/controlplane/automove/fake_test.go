@@ -202,13 +202,14 @@ func (w *world) Commit(ctx context.Context, ops ...meta.Op) error {
 	return errors.Join(w.tree.Multi(ctx, ops...), w.written())
 }
 
-func (w *world) UpdateConfig(_ context.Context, path string, update func(map[string]string, controller.StoreConfig) error) error {
-	return update(maps.Clone(w.configs[path]), func(keys map[string]string) error {
+func (w *world) UpdateConfig(_ context.Context, path string, update func(map[string]string, controller.ConfigUpdate) error) error {
+	store := func(keys map[string]string) error {
 		if w.configs[path] = keys; len(keys) == 0 {
 			delete(w.configs, path)
 		}
 		return w.written()
-	})
+	}
+	return update(maps.Clone(w.configs[path]), controller.ConfigUpdate{Store: store})
 }
 
 func (w *world) describe(_ context.Context, id int32, _ *kmsg.DescribeLogDirsRequest) (kmsg.Response, error) {

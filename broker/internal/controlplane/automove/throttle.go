@@ -18,13 +18,13 @@ import (
 
 // editConfig changes a configuration node, and writes it only if it has changed. A topic may have been deleted.
 func (r *run) editConfig(ctx context.Context, path string, edit func(keys map[string]string) error) error {
-	err := r.Metadata.UpdateConfig(ctx, path, func(stored map[string]string, store controller.StoreConfig) error {
+	err := r.Metadata.UpdateConfig(ctx, path, func(stored map[string]string, u controller.ConfigUpdate) error {
 		keys := map[string]string{}
 		maps.Copy(keys, stored)
 		if err := edit(keys); err != nil || maps.Equal(keys, stored) {
 			return err
 		}
-		return store(keys)
+		return u.Store(keys)
 	})
 	if err != nil && !errors.Is(err, kerr.UnknownTopicOrPartition) {
 		return fmt.Errorf("changing the throttle in %s: %w", path, err)

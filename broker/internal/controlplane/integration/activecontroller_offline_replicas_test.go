@@ -46,7 +46,7 @@ func TestLostReplicas(t *testing.T) {
 		there := brokertest.StartControlled(t, broker.Config{FS: faults}, dir, "broker.id", id)
 		register(here, there)
 		here.Reelect()
-		res, err := here.Controller().CreateTopics(t.Context(), []controller.NewTopic{{Name: "a", Partitions: -1, Replication: -1, Assignment: []controller.Assignment{
+		res, err := here.Planner().CreateTopics(t.Context(), []controller.NewTopic{{Name: "a", Partitions: -1, Replication: -1, Assignment: []controller.Assignment{
 			{Partition: 0, Replicas: []int32{brokertest.Neighbour}}, {Partition: 1, Replicas: []int32{0}},
 		}}}, false)
 		if err != nil || res[0].Err != nil {

@@ -5,6 +5,7 @@ import (
 	"errors"
 	"testing"
 
+	"gregor/broker/internal/controlplane/topics"
 	"gregor/broker/internal/core/controller"
 	"gregor/broker/internal/testkit/brokertest"
 	"gregor/internal/meta"
@@ -23,6 +24,16 @@ func startPair(t testing.TB) (active, other *controller.Controller, activeSessio
 	return active, other, activeSession, otherSession
 }
 
+// storeTopic creates a topic with one partition in the metadata alone.
+func storeTopic(ctx context.Context, c *controller.Controller, name string, replication int16) (controller.Topic, error) {
+	wanted := []controller.NewTopic{{Name: name, Partitions: 1, Replication: replication}}
+	results, err := topics.NewPlanner(c, topics.Placement{}).CreateTopics(ctx, wanted, false)
+	if err != nil {
+		return controller.Topic{}, err
+	}
+	return results[0].Topic, results[0].Err
+}
+
 // Coordinators drop the committed offsets and the transaction markers of a partition that is not counted.
 func TestPartitionCountIsCurrent(t *testing.T) {
 	brokertest.Run(t, func(t testing.TB) {
@@ -34,12 +45,12 @@ func TestPartitionCountIsCurrent(t *testing.T) {
 			}
 		}
 		session.Lag(t)
-		_, err := active.CreateTopic(t.Context(), "a", 1, 1, nil)
+		_, err := storeTopic(t.Context(), active, "a", 1)
 		brokertest.Must(t, err)
 		want(1)
 
 		session.Lag(t)
-		_, err = active.CreatePartitions(t.Context(), "a", 2, nil, false)
+		_, err = topics.NewPlanner(active, topics.Placement{}).CreatePartitions(t.Context(), "a", 2, nil, false)
 		brokertest.Must(t, err)
 		want(2)
 
@@ -54,12 +65,10 @@ func TestPartitionCountIsCurrent(t *testing.T) {
 func TestDeletingConfigThatHasNotArrivedYet(t *testing.T) {
 	brokertest.Run(t, func(t testing.TB) {
 		active, other, _, session := startPair(t)
-		path, value := "/config/groups/g", "earliest"
+		path := "/config/groups/g"
 		session.Lag(t)
-		_, err := active.AlterEntity(t.Context(), path, map[string]*string{"share.auto.offset.reset": &value})
-		brokertest.Must(t, err)
-		_, err = other.AlterEntity(t.Context(), path, map[string]*string{"share.auto.offset.reset": nil})
-		brokertest.Must(t, err)
+		brokertest.EditConfig(t, active, path, "share.auto.offset.reset", "earliest")
+		brokertest.EditConfig(t, other, path, "share.auto.offset.reset", "")
 		if keys, err := active.EntityConfig(t.Context(), path); len(keys) > 0 || err != nil {
 			t.Errorf("the deletion has succeeded, and left %v, %v", keys, err)
 		}
@@ -75,7 +84,7 @@ func TestLoadSeesWriteThatTimedOut(t *testing.T) {
 	} {
 		brokertest.Subtest(t, name, func(t testing.TB) {
 			active, _, session, _ := startPair(t)
-			topic, err := active.CreateTopic(ctx, "a", 1, 1, nil)
+			topic, err := storeTopic(ctx, active, "a", 1)
 			brokertest.Must(t, err)
 			session.TimeOutWrite(t, meta.PartitionStatePath("a", 0))
 			if err := active.BumpLeaderEpochs(ctx, []controller.Topic{topic}); err == nil {

@@ -7,6 +7,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kerr"
 
+	"gregor/broker/internal/controlplane/topics"
 	"gregor/broker/internal/testkit/brokertest"
 	"gregor/internal/meta"
 )
@@ -19,15 +20,16 @@ func TestMissingMajorityIsReportedBeforeTooFewBrokers(t *testing.T) {
 		second := meta.BrokerPath(1)
 		node := meta.BrokerNode{Endpoints: []meta.Endpoint{{Listener: "PLAINTEXT", Protocol: "PLAINTEXT", Host: "b", Port: 1}}}
 		brokertest.Must(t, session.Multi(t.Context(), meta.CreateOp(second, node.Encode(), meta.Ephemeral)))
-		_, err := active.CreateTopic(t.Context(), "a", 1, 2, nil)
+		_, err := storeTopic(t.Context(), active, "a", 2)
 		brokertest.Must(t, err)
 		brokertest.Must(t, session.Multi(t.Context(), meta.DeleteOp(second, meta.AnyVersion)))
+		planner := topics.NewPlanner(active, topics.Placement{})
 		want := func(want error) {
 			t.Helper()
-			if _, err := active.CreateTopic(t.Context(), "b", 1, 2, nil); !errors.Is(err, want) {
+			if _, err := storeTopic(t.Context(), active, "b", 2); !errors.Is(err, want) {
 				t.Errorf("creating a topic: got %v, want %v", err, want)
 			}
-			if _, err := active.CreatePartitions(t.Context(), "a", 2, nil, false); !errors.Is(err, want) {
+			if _, err := planner.CreatePartitions(t.Context(), "a", 2, nil, false); !errors.Is(err, want) {
 				t.Errorf("adding a partition: got %v, want %v", err, want)
 			}
 		}

@@ -180,7 +180,7 @@ func TestGrownInternalTopicIsReported(t *testing.T) {
 			}
 		}
 		wantAfterRestart(0)
-		_, err := b.Controller().CreatePartitions(t.Context(), systemtopic.Offsets, 7, nil, false)
+		_, err := b.Planner().CreatePartitions(t.Context(), systemtopic.Offsets, 7, nil, false)
 		brokertest.Must(t, err)
 		wantAfterRestart(1)
 		kafkatest.WantCode(t, "reset", c.CommitOffset("g", "t", 1), nil)

@@ -23,6 +23,7 @@ import (
 type Config struct {
 	Replicas   *replica.Manager
 	Controller *controller.Controller
+	Planner    *Planner
 	Tree       meta.Tree
 	Cluster    *cluster.Cache
 	Peers      cluster.Client
@@ -87,6 +88,7 @@ type Admin struct {
 	replicas  *replica.Manager
 	catalog   *replica.Catalog
 	control   *controller.Controller
+	planner   *Planner
 	tree      meta.Tree
 	cluster   *cluster.Cache
 	peers     cluster.Client
@@ -112,7 +114,7 @@ func New(c Config) *Admin {
 	return &Admin{
 		replicas: c.Replicas, catalog: c.Replicas.Catalog(), control: c.Controller, cluster: c.Cluster, peers: c.Peers,
 		tree: c.Tree, quotas: c.Quotas, settings: c.Settings, policy: c.Policy, audit: c.Audit, logger: c.Logger,
-		refusals:  c.Refusals,
+		refusals: c.Refusals, planner: c.Planner,
 		announcer: standalone{}, deletions: map[string]*deletion{}, AwaitBrokers: func(context.Context) {},
 	}
 }

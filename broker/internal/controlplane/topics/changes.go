@@ -20,7 +20,7 @@ import (
 // attributes in by say in the log who has asked.
 func (a *Admin) create(
 	ctx context.Context, topics []controller.NewTopic, validateOnly bool, by ...any,
-) ([]controller.CreateResult, error) {
+) ([]CreateResult, error) {
 	if err := a.control.RequireActive(); err != nil {
 		return nil, err
 	}
@@ -42,7 +42,7 @@ func (a *Admin) create(
 	if err := a.finishLocked(ctx, deleted); err != nil {
 		return nil, err
 	}
-	results, err := a.control.CreateTopics(ctx, topics, validateOnly)
+	results, err := a.planner.CreateTopics(ctx, topics, validateOnly)
 	if err != nil || validateOnly {
 		return results, err
 	}
@@ -96,7 +96,7 @@ func (a *Admin) grow(
 	if err := a.replicas.FinishGrow(t); err != nil {
 		return err
 	}
-	grown, err := a.control.CreatePartitions(ctx, name, count, assignment, validateOnly)
+	grown, err := a.planner.CreatePartitions(ctx, name, count, assignment, validateOnly)
 	if err != nil || validateOnly {
 		return err
 	}
@@ -132,7 +132,7 @@ func (a *Admin) AlterConfig(
 	if t == nil {
 		return fmt.Errorf("topic %q does not exist: %w", name, kerr.UnknownTopicOrPartition)
 	}
-	update := func(stored map[string]string, read controller.ReadTopicConfig, store controller.StoreConfig) error {
+	update := func(stored map[string]string, u controller.ConfigUpdate) error {
 		overrides, err := edit(maps.Clone(stored))
 		if err == nil {
 			overrides, err = keepMirrorHistory(stored, overrides)
@@ -153,18 +153,18 @@ func (a *Admin) AlterConfig(
 		}
 		err = a.checkChange(ctx, &change{
 			topic: name, by: byAlteration, req: req, before: stored, after: overrides,
-			previous: &previous, next: &validated, others: a.existing(read),
+			previous: &previous, next: &validated, others: a.existing(u.ReadTopic),
 		})
 		if err != nil || validateOnly {
 			return err
 		}
-		if err := store(overrides); err != nil {
+		if err := u.Store(overrides); err != nil {
 			return err
 		}
 		a.replicas.ConfigureValidated(t, overrides, validated)
 		return nil
 	}
-	return a.control.UpdateDependentConfig(ctx, meta.TopicConfigPath(name), update)
+	return a.control.UpdateConfig(ctx, meta.TopicConfigPath(name), update)
 }
 
 // Names returns the names of topics.

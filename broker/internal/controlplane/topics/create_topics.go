@@ -53,13 +53,13 @@ func (a *Admin) handleCreateTopics(ctx context.Context, req api.Request, r *kmsg
 	if !r.ValidateOnly && quota.limited() {
 		wanted = a.chargeTopics(ctx, &quota, wanted, resp)
 	}
-	var results []controller.CreateResult
+	var results []CreateResult
 	wanted, err := a.checkNewSources(ctx, req, wanted, resp)
 	if err == nil {
 		results, err = a.create(ctx, wanted, r.ValidateOnly, originOf(req, r)...)
 	}
 	for i := range wanted {
-		res := controller.CreateResult{Err: err}
+		res := CreateResult{Err: err}
 		if err == nil {
 			res = results[i]
 		}
@@ -131,7 +131,7 @@ func failedCreation(name string, err error) kmsg.CreateTopicsResponseTopic {
 	return out
 }
 
-func (a *Admin) createdTopic(req api.Request, name string, res *controller.CreateResult) kmsg.CreateTopicsResponseTopic {
+func (a *Admin) createdTopic(req api.Request, name string, res *CreateResult) kmsg.CreateTopicsResponseTopic {
 	if res.Err != nil {
 		return failedCreation(name, res.Err)
 	}

@@ -98,7 +98,7 @@ func cannotDeliver(_ *change, broker int32) error {
 }
 
 // existing turns a function that reads stored keys into route.overrides.
-func (a *Admin) existing(read controller.ReadTopicConfig) func(string) (map[string]string, error) {
+func (a *Admin) existing(read func(string) (map[string]string, error)) func(string) (map[string]string, error) {
 	return func(topic string) (map[string]string, error) {
 		if a.catalog.ByName(topic) == nil {
 			return nil, nil

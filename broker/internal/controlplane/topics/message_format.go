@@ -32,7 +32,7 @@ func (a *Admin) checkFormat(c *change) error {
 func (a *Admin) isReplicated(c *change) bool {
 	switch c.by {
 	case byCreation:
-		return false // the controller calls CheckReplicable when it has chosen the replicas
+		return false // the planner calls CheckReplicable when it has chosen the replicas
 	case byLink:
 		return a.settings().InCluster() // the mirror may have no replicas yet
 	}

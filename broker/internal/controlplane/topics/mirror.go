@@ -69,7 +69,7 @@ func (a *Admin) Active() bool { return a.control.Seated() && a.announcer.Ready()
 // CreateMirrors creates topics for a link.
 func (a *Admin) CreateMirrors(
 	ctx context.Context, link string, topics []controller.NewTopic, validateOnly bool,
-) ([]controller.CreateResult, error) {
+) ([]CreateResult, error) {
 	return a.create(ctx, topics, validateOnly, "link", link)
 }
 

@@ -101,7 +101,7 @@ func TestOffsetsTopicFromElsewhere(t *testing.T) {
 		b := brokertest.Start(t, t.TempDir(), kafkatest.QuickGroups()...)
 		c := b.Dial()
 		c.AutoCreate("t")
-		made, err := b.Controller().CreateTopics(t.Context(), []controller.NewTopic{b.Groups().Definition()}, false)
+		made, err := b.Planner().CreateTopics(t.Context(), []controller.NewTopic{b.Groups().Definition()}, false)
 		if err != nil || made[0].Err != nil {
 			t.Fatal(err, made)
 		}

@@ -74,13 +74,13 @@ func (m *Mirror) Update(ctx context.Context, path string, validateOnly bool, edi
 		return err
 	}
 	defer unlock()
-	return m.control.UpdateConfig(ctx, path, func(stored Keys, store controller.StoreConfig) error {
+	return m.control.UpdateConfig(ctx, path, func(stored Keys, u controller.ConfigUpdate) error {
 		keys, err := edit(stored)
 		if err != nil || validateOnly {
 			return err
 		}
 		m.track(path)
-		if err := store(keys); err != nil {
+		if err := u.Store(keys); err != nil {
 			return err
 		}
 		m.set(path, keys)

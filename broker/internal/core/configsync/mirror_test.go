@@ -64,8 +64,7 @@ func TestLastStoredKeysAreApplied(t *testing.T) {
 				control, groups := loadGroups(t, tree)
 				ours := func(configsync.Keys) (configsync.Keys, error) { return configsync.Keys{"k": "ours"}, nil }
 				store := func(keys configsync.Keys) error {
-					return control.AlterResource(ctx, controller.Groups, "g",
-						keys)
+					return storeGroup(ctx, control, keys)
 				}
 				steps := map[string]func() error{
 					"request":      func() error { return groups.Alter(ctx, "g", false, ours) },
@@ -100,7 +99,7 @@ func TestMalformedNodeKeepsItsKeys(t *testing.T) {
 	ctx, tree := t.Context(), new(slowTree)
 	control, groups := loadGroups(t, tree)
 	err := errors.Join(
-		control.AlterResource(ctx, controller.Groups, "g", configsync.Keys{"k": "v"}),
+		storeGroup(ctx, control, configsync.Keys{"k": "v"}),
 		groups.RefreshAll(ctx),
 		tree.Multi(ctx, meta.SetOp(groupPath, []byte("{"), meta.AnyVersion)),
 		groups.RefreshAll(ctx))
@@ -129,4 +128,8 @@ func loadGroups(t *testing.T, tree *slowTree) (*controller.Controller, *configsy
 		t.Fatal(err)
 	}
 	return control, groups
+}
+
+func storeGroup(ctx context.Context, control *controller.Controller, keys configsync.Keys) error {
+	return control.UpdateConfig(ctx, groupPath, func(_ configsync.Keys, u controller.ConfigUpdate) error { return u.Store(keys) })
 }

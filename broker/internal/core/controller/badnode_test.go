@@ -29,11 +29,10 @@ func TestBadNodes(t *testing.T) {
 			first := startOn(t, tree)
 			first.mustCreate(t, "bad", 2)
 			first.mustCreate(t, "good", 2)
-			value := "1"
-			_, err := first.AlterEntity(t.Context(), "/config/users/good", map[string]*string{"producer_byte_rate": &value})
+			err := first.replaceConfig(t.Context(), "/config/users/good", map[string]string{"producer_byte_rate": "1"})
 			must(t, err)
 			for _, kind := range []ResourceKind{Groups, ClientMetrics} {
-				must(t, first.AlterResource(t.Context(), kind, "good", map[string]string{"interval.ms": "1000"}))
+				must(t, first.replaceConfig(t.Context(), kind.ConfigPath("good"), map[string]string{"interval.ms": "1000"}))
 			}
 			op := meta.SetOp(path, []byte(`{"version":1,"part`), meta.AnyVersion)
 			if !exists(t, tree, path) {

@@ -29,24 +29,8 @@ type Config struct {
 	Rack string
 	// Capabilities are registered with the broker; see meta.BrokerNode.
 	Capabilities []string
-	// Partitions and Replication are for topics that ask for the default (num.partitions, default.replication.factor);
-	// 0 means 1. Unless the tree is Shared, a default of more replicas than there are brokers means as many as there
-	// are.
-	Partitions  int32
-	Replication int16
 	// MaxReplication is how many replicas a new partition may have, 0 for as many as there are brokers.
 	MaxReplication int16
-	// Cordoned reports whether all of this broker's log directories are cordoned, so that it gets no new replicas.
-	// It may be nil.
-	Cordoned func() bool
-	// Unavailable returns the racks of the cluster's brokers that cannot take a new partition now, registered or not.
-	// They get replicas only if the others do not suffice, and lead only if they are registered and no other
-	// replica is available. It may be nil.
-	Unavailable func(ctx context.Context, registered []int32) (map[int32]string, error)
-	// CheckConfig checks a topic's own keys; nil accepts all. The error's text is shown to the user with INVALID_CONFIG.
-	CheckConfig func(map[string]string) error
-	// CheckReplicable reports why a new topic with these keys must not have several replicas. It may be nil.
-	CheckReplicable func(topic string, own map[string]string) error
 	// KnownID is the id that a topic with so many partitions has in the logs, all zero for none; nil knows none. Kafka's tools before 2.8 write topics
 	// without their ids, those that they add partitions to as well.
 	KnownID func(name string, partitions int) [16]byte
@@ -112,19 +96,20 @@ func Open(ctx context.Context, tree meta.Tree, conf Config) (*Controller, error)
 	if c.conf.Now == nil {
 		c.conf.Now = time.Now
 	}
-	if c.conf.CheckConfig == nil {
-		c.conf.CheckConfig = func(map[string]string) error { return nil }
-	}
 	if c.conf.KnownID == nil {
 		c.conf.KnownID = func(string, int) [16]byte { return [16]byte{} }
 	}
-	c.conf.Partitions = max(c.conf.Partitions, 1)
-	c.conf.Replication = max(c.conf.Replication, 1)
 	if err := c.ensureRoots(ctx); err != nil {
 		return nil, fmt.Errorf("making the root paths: %w", err)
 	}
 	return c, nil
 }
+
+// Config returns what the controller was opened with.
+func (c *Controller) Config() Config { return c.conf }
+
+// Tree returns the tree that the controller reads and writes.
+func (c *Controller) Tree() meta.Tree { return c.tree }
 
 // ClusterID is the cluster's id, 22 characters.
 func (c *Controller) ClusterID() string { return c.clusterID }

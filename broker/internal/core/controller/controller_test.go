@@ -94,7 +94,7 @@ func TestOnlyOneBrokerSucceedsAController(t *testing.T) {
 	if holder, err := third.Holder(ctx); holder != 2 || second.Epoch() != 2 {
 		t.Errorf("broker %d has the seat, and the successor has the epoch %d: %v", holder, second.Epoch(), err)
 	}
-	if _, err := first.CreateTopic(ctx, "a", 1, 1, nil); !errors.Is(err, ErrNotController) {
+	if _, err := first.create(ctx, "a", 1, nil); !errors.Is(err, ErrNotController) {
 		t.Errorf("the old controller gets %v", err)
 	}
 	second.mustCreate(t, "a", 1)
@@ -127,7 +127,7 @@ func TestSecondControllerWaitsForTheSeat(t *testing.T) {
 		second := <-done
 
 		// The one that lost its seat changes nothing any more.
-		if _, err := first.CreateTopic(t.Context(), "a", 1, 1, nil); !errors.Is(err, ErrNotController) || !errors.Is(err, kerr.NotController) {
+		if _, err := first.create(t.Context(), "a", 1, nil); !errors.Is(err, ErrNotController) || !errors.Is(err, kerr.NotController) {
 			t.Errorf("old controller: %v", err)
 		}
 		if second.mustCreate(t, "a", 1); len(second.mustLoad(t)) != 1 {

@@ -4,10 +4,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"math/rand/v2"
-	"slices"
-
-	"github.com/twmb/franz-go/pkg/kerr"
 
 	"gregor/broker/internal/core/metatree"
 	"gregor/internal/invariants"
@@ -18,102 +14,73 @@ import (
 // retries is how often a change is planned anew when someone else changed the tree in between.
 const retries = 3
 
-// CreateResult is what became of one NewTopic.
-type CreateResult struct {
-	// Topic is what was made, or would be made when only asked; it belongs to the caller.
-	Topic Topic
-	// Err is an *Error; the other topics of the request are not affected.
-	Err error
+// NewTopic is a topic to be created.
+type NewTopic struct {
+	Name string
+	// Partitions and Replication are -1 for the default, and with an Assignment.
+	Partitions  int32
+	Replication int16
+	// Assignment chooses the replicas by hand; empty leaves it to the controller.
+	Assignment []Assignment
+	// Config is the topic's own keys. A nil value is an error that is reported for the topic.
+	Config map[string]*string
 }
 
-// CreateTopics makes topics, all good ones of a request in one step. Results are in the order of the request, which has no name twice. With
-// validateOnly nothing is written. An error of its own says that nothing was made.
-func (c *Controller) CreateTopics(ctx context.Context, topics []NewTopic, validateOnly bool) ([]CreateResult, error) {
-	names := make([]string, len(topics))
-	for i := range topics {
-		names[i] = topics[i].Name
-	}
+// Assignment is the replicas of one partition, the preferred leader first.
+type Assignment struct {
+	Partition int32
+	Replicas  []int32
+}
+
+// CreateTopics stores the topics that plan returns, all in one step. An error says that none was stored.
+//
+// The function plan gets the existing topics that have one of the names, or collide with one. It is called again if
+// someone else has created one of its topics meanwhile.
+func (c *Controller) CreateTopics(
+	ctx context.Context, names []string, plan func(rivals map[string]struct{}) ([]*Topic, error),
+) error {
 	defer c.topicLocks.Lock(names...)()
-	var err error
-	for range retries {
-		var plans []plan
-		if plans, err = c.plan(ctx, topics); err != nil {
-			return nil, err
+	for attempt := 1; ; attempt++ {
+		rivals, err := c.rivals(ctx, names)
+		if err != nil {
+			return err
 		}
-		if !validateOnly {
-			err = c.write(ctx, plans)
+		topics, err := plan(rivals)
+		if err != nil {
+			return err
 		}
+		err = c.write(ctx, topics)
 		if err == nil {
-			return results(plans), nil
+			return nil
 		}
-		if !errors.Is(err, meta.ErrNodeExists) {
-			break
-		}
-	}
-	return nil, fmt.Errorf("creating %d topics: %w", len(topics), err)
-}
-
-// CreateTopic makes one topic with the given own keys, -1 standing for default numbers.
-func (c *Controller) CreateTopic(ctx context.Context, name string, partitions int32, replication int16, own map[string]string) (Topic, error) {
-	res, err := c.CreateTopics(ctx, []NewTopic{{Name: name, Partitions: partitions, Replication: replication, Config: given(own)}}, false)
-	if err != nil {
-		return Topic{}, err
-	}
-	return res[0].Topic, res[0].Err
-}
-
-func (c *Controller) plan(ctx context.Context, topics []NewTopic) ([]plan, error) {
-	rivals, err := c.rivals(ctx, topics)
-	if err != nil {
-		return nil, err
-	}
-	cl, err := c.readCluster(ctx)
-	if err != nil {
-		return nil, err
-	}
-	cl.topics = rivals
-	if n := len(cl.brokers); n > 1 {
-		cl.start = rand.IntN(n)
-	}
-	plans := planTopics(cl, topics)
-	if slices.ContainsFunc(plans, func(p plan) bool { return lacksBrokers(p.err) }) {
-		if err := metatree.Sync(ctx, c.tree); err != nil {
-			return nil, err
+		if !errors.Is(err, meta.ErrNodeExists) || attempt == retries {
+			return fmt.Errorf("creating %d topics: %w", len(names), err)
 		}
 	}
-	return plans, nil
 }
 
 // rivals returns the existing topics that have the names of new ones, or collide with them.
-func (c *Controller) rivals(ctx context.Context, topics []NewTopic) (map[string]struct{}, error) {
+func (c *Controller) rivals(ctx context.Context, names []string) (map[string]struct{}, error) {
 	next, err := metatree.Search(ctx, c.tree, meta.TopicsPath)
 	if err != nil {
 		return nil, err
 	}
 	found := map[string]struct{}{}
-	for i := range topics {
-		if protocol.CheckTopicName(topics[i].Name) != nil {
+	for _, name := range names {
+		if protocol.CheckTopicName(name) != nil {
 			continue
 		}
-		if err := findSpellings(next, "", topics[i].Name, found); err != nil {
+		if err := findSpellings(next, "", name, found); err != nil {
 			return nil, err
 		}
 	}
 	return found, nil
 }
 
-// lacksBrokers reports whether a refusal may be due to brokers that are down. The caller must then find out if the
-// metadata can be changed at all, because the advice to use fewer replicas is wrong without a majority.
-func lacksBrokers(err error) bool { return errors.Is(err, kerr.InvalidReplicationFactor) }
-
 // write makes the planned topics in one step.
-func (c *Controller) write(ctx context.Context, plans []plan) error {
+func (c *Controller) write(ctx context.Context, topics []*Topic) error {
 	var ops []meta.Op
-	for i := range plans {
-		if plans[i].err != nil {
-			continue
-		}
-		t := &plans[i].topic
+	for _, t := range topics {
 		config, err := c.configOp(ctx, t)
 		if err != nil {
 			return err
@@ -151,12 +118,4 @@ func (c *Controller) appendPartitions(ops []meta.Op, t *Topic, first int) []meta
 			meta.CreateOp(meta.PartitionStatePath(t.Name, int32(p)), c.encodeState(&t.Partitions[p]), meta.Persistent))
 	}
 	return ops
-}
-
-func results(plans []plan) []CreateResult {
-	out := make([]CreateResult, len(plans))
-	for i := range plans {
-		out[i] = CreateResult{plans[i].topic, plans[i].err}
-	}
-	return out
 }

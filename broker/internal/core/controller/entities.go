@@ -68,26 +68,6 @@ func (c *Controller) EntityConfig(ctx context.Context, path string) (map[string]
 	return keys, err
 }
 
-// AlterEntity changes the settings of the entity at path and returns all that it has then. The keys are not checked. A nil value removes a key.
-func (c *Controller) AlterEntity(ctx context.Context, path string, change map[string]*string) (map[string]string, error) {
-	var keys map[string]string
-	err := c.UpdateConfig(ctx, path, func(stored map[string]string, store StoreConfig) error {
-		keys = stored
-		for name, value := range change {
-			if value == nil {
-				delete(keys, name)
-			} else {
-				keys[name] = *value
-			}
-		}
-		return store(keys)
-	})
-	if err != nil {
-		return nil, err
-	}
-	return keys, nil
-}
-
 // makeParents makes the nodes above path that are missing, empty as Kafka does.
 func (c *Controller) makeParents(ctx context.Context, path string) error {
 	ops, err := c.parentOps(ctx, path, map[string]bool{})

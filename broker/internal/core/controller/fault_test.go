@@ -53,17 +53,13 @@ func life(t *testing.T, tree meta.Tree) []func() error {
 	var topics []Topic
 	return []func() error{
 		func() (err error) { c, err = Start(ctx, tree, testConfig()); return err },
+		func() error { return c.store(ctx, newTopic("a", 1, nil), newTopic("b", 2, nil)) },
+		func() error { _, err := c.growByOne(ctx, "b"); return err },
 		func() error {
-			res, err := c.CreateTopics(ctx, []NewTopic{auto("a", 1, 1), auto("b", 2, 1)}, false)
-			if err != nil {
-				return err
-			}
-			return errors.Join(res[0].Err, res[1].Err)
+			return c.replaceConfig(ctx, meta.TopicConfigPath("b"), map[string]string{"flush.ms": "1"})
 		},
-		func() error { _, err := c.CreatePartitions(ctx, "b", 3, nil, false); return err },
-		func() error { return c.AlterTopicConfig(ctx, "b", map[string]string{"flush.ms": "1"}) },
 		func() error {
-			return c.AlterBrokerConfig(ctx, ClusterDefault, map[string]string{"log.retention.ms": "2"})
+			return c.replaceConfig(ctx, BrokerConfigPath(ClusterDefault), map[string]string{"log.retention.ms": "2"})
 		},
 		func() error { return c.DeleteTopics(ctx, []string{"a"}) },
 		func() error { return c.CompleteDelete(ctx, "a") },
@@ -129,7 +125,7 @@ func checkLife(t *testing.T, tree meta.Tree, n int64, failures int) {
 	if len(topics) != 1 || topics[0].Name != "b" || topics[0].Config["flush.ms"] != "1" || topics[0].Partitions[0].LeaderEpoch != 1 {
 		t.Errorf("call %d: %+v", n, topics)
 	}
-	if own, err := c.BrokerConfig(t.Context(), ClusterDefault); err != nil || own["log.retention.ms"] != "2" {
+	if own, err := c.EntityConfig(t.Context(), BrokerConfigPath(ClusterDefault)); err != nil || own["log.retention.ms"] != "2" {
 		t.Errorf("call %d: broker keys %v, %v", n, own, err)
 	}
 	if first, _, err := c.AllocateProducerIDs(t.Context()); err != nil || first != 1000 {

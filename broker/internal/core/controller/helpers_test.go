@@ -1,10 +1,14 @@
 package controller
 
 import (
+	"context"
 	"errors"
+	"maps"
 	"path/filepath"
 	"testing"
 	"time"
+
+	"github.com/twmb/franz-go/pkg/kerr"
 
 	"gregor/internal/meta"
 )
@@ -24,16 +28,9 @@ func treeFile(t testing.TB) string { return filepath.Join(t.TempDir(), meta.File
 
 func testConfig() Config {
 	return Config{
-		BrokerID:   1,
-		Endpoints:  []Endpoint{{Listener: "PLAINTEXT", Host: "127.0.0.1", Port: 9092}},
-		Partitions: 3,
-		Now:        func() time.Time { return time.UnixMilli(1700000000123) },
-		CheckConfig: func(own map[string]string) error {
-			if _, ok := own["nope"]; ok {
-				return errors.New("Unknown topic config name: nope")
-			}
-			return nil
-		},
+		BrokerID:  1,
+		Endpoints: []Endpoint{{Listener: "PLAINTEXT", Host: "127.0.0.1", Port: 9092}},
+		Now:       func() time.Time { return time.UnixMilli(1700000000123) },
 	}
 }
 
@@ -74,7 +71,7 @@ func (c *Controller) mustLoad(t testing.TB) []Topic {
 
 func (c *Controller) mustCreate(t testing.TB, name string, partitions int32) Topic {
 	t.Helper()
-	topic, err := c.CreateTopic(t.Context(), name, partitions, -1, map[string]string{"retention.ms": "5"})
+	topic, err := c.create(t.Context(), name, partitions, map[string]string{"retention.ms": "5"})
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -98,4 +95,60 @@ func exists(t testing.TB, tree meta.Tree, path string) bool {
 		t.Fatal(err)
 	}
 	return err == nil
+}
+
+// addPartitions appends partitions with the given replicas, which all live.
+func addPartitions(t *Topic, replicas ...[]int32) {
+	for _, r := range replicas {
+		p := Partition{Replicas: r}
+		p.SetFirstLeader(r)
+		t.Partitions = append(t.Partitions, p)
+	}
+}
+
+// newTopic plans a topic whose only replicas are on broker 1.
+func newTopic(name string, partitions int32, own map[string]string) *Topic {
+	t := &Topic{Name: name, ID: NewID(), Config: map[string]string{}}
+	maps.Copy(t.Config, own)
+	for range partitions {
+		addPartitions(t, []int32{1})
+	}
+	return t
+}
+
+// store stores topics as they are.
+func (c *Controller) store(ctx context.Context, topics ...*Topic) error {
+	var names []string
+	for _, t := range topics {
+		names = append(names, t.Name)
+	}
+	return c.CreateTopics(ctx, names, func(map[string]struct{}) ([]*Topic, error) { return topics, nil })
+}
+
+func (c *Controller) create(ctx context.Context, name string, partitions int32, own map[string]string) (Topic, error) {
+	t := newTopic(name, partitions, own)
+	err := c.store(ctx, t)
+	return *t, err
+}
+
+// growByOne adds a partition on broker 1.
+func (c *Controller) growByOne(ctx context.Context, name string) (Topic, error) {
+	return c.GrowTopic(ctx, name, false, func(t *Topic) error {
+		addPartitions(t, []int32{1})
+		return nil
+	})
+}
+
+// replaceConfig stores keys at path, whatever the node holds.
+func (c *Controller) replaceConfig(ctx context.Context, path string, keys map[string]string) error {
+	return c.UpdateConfig(ctx, path, func(_ map[string]string, u ConfigUpdate) error { return u.Store(keys) })
+}
+
+// wantRefusal checks an error against Kafka's code and text.
+func wantRefusal(t *testing.T, err error, code *kerr.Error, message string) {
+	t.Helper()
+	var refused *Error
+	if !errors.As(err, &refused) || refused.Kafka != code || refused.Message != message || !errors.Is(err, code) {
+		t.Errorf("got %v, want %s: %q", err, code.Message, message)
+	}
 }

@@ -40,12 +40,11 @@ func TestSharedConfigsAreNoticed(t *testing.T) {
 	conf.Shared = true
 	c, err := Start(t.Context(), tree, conf)
 	must(t, err)
-	_, err = c.CreateTopic(t.Context(), "t", 1, 1, nil)
+	_, err = c.create(t.Context(), "t", 1, nil)
 	must(t, err)
-	must(t, c.AlterTopicConfig(t.Context(), "t", map[string]string{"retention.ms": "5"}))
-	must(t, c.AlterBrokerConfig(t.Context(), ClusterDefault, map[string]string{"log.retention.ms": "5"}))
-	value := "7"
-	_, err = c.AlterEntity(t.Context(), "/config/users/u/clients/c", map[string]*string{"producer_byte_rate": &value})
+	must(t, c.replaceConfig(t.Context(), meta.TopicConfigPath("t"), map[string]string{"retention.ms": "5"}))
+	must(t, c.replaceConfig(t.Context(), BrokerConfigPath(ClusterDefault), map[string]string{"log.retention.ms": "5"}))
+	err = c.replaceConfig(t.Context(), "/config/users/u/clients/c", map[string]string{"producer_byte_rate": "7"})
 	must(t, err)
 	names, err := tree.Children(t.Context(), meta.ConfigChangesPath)
 	must(t, err)

@@ -17,11 +17,9 @@ func TestElectLeaders(t *testing.T) {
 	for _, id := range []int32{2, 3} {
 		must(t, tree.Multi(ctx, meta.CreateOp(meta.BrokerPath(id), meta.BrokerNode{}.Encode(), meta.Ephemeral)))
 	}
-	res, err := c.CreateTopics(ctx, []NewTopic{{Name: "t", Partitions: -1, Replication: -1, Assignment: []Assignment{
-		{0, []int32{1, 2}}, {1, []int32{2, 3}}, {2, []int32{3, 2}},
-	}}}, false)
-	must(t, err)
-	must(t, res[0].Err)
+	topic := newTopic("t", 0, nil)
+	addPartitions(topic, []int32{1, 2}, []int32{2, 3}, []int32{3, 2})
+	must(t, c.store(ctx, topic))
 	for _, step := range []struct {
 		live    []int32
 		lost    []int32
@@ -106,14 +104,14 @@ func TestElectTwice(t *testing.T) {
 	if holder, err := two.Elect(t.Context()); err != nil || holder != 1 || two.Seated() || two.Epoch() != -1 {
 		t.Fatalf("the seat has %d, %v; epoch %d", holder, err, two.Epoch())
 	}
-	if _, err := two.CreateTopic(t.Context(), "t", 1, 1, nil); !errors.Is(err, ErrNotController) {
+	if _, err := two.create(t.Context(), "t", 1, nil); !errors.Is(err, ErrNotController) {
 		t.Errorf("topic without a seat: %v", err)
 	}
 	must(t, tree.Multi(t.Context(), meta.DeleteOp(meta.ControllerPath, meta.AnyVersion)))
 	if holder, err := two.Elect(t.Context()); err != nil || holder != 2 || two.Epoch() != one.Epoch()+1 {
 		t.Fatalf("the seat has %d, %v; epoch %d", holder, err, two.Epoch())
 	}
-	if _, err := one.CreateTopic(t.Context(), "t", 1, 1, nil); !errors.Is(err, ErrNotController) || one.Seated() {
+	if _, err := one.create(t.Context(), "t", 1, nil); !errors.Is(err, ErrNotController) || one.Seated() {
 		t.Errorf("topic by the former controller: %v", err)
 	}
 	// A node of an attempt whose answer was lost does not keep the seat empty.

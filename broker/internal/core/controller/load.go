@@ -222,7 +222,7 @@ func (c *Controller) completeTopic(ctx context.Context, t *Topic, brokers []int3
 		if !lacking(*part) {
 			continue
 		}
-		lead(part, brokers)
+		part.SetFirstLeader(brokers)
 		part.ControllerEpoch = c.Epoch()
 		create(meta.PartitionPath(t.Name, int32(p)), nil)
 		create(meta.PartitionStatePath(t.Name, int32(p)), c.encodeState(part))
@@ -269,8 +269,9 @@ func (c *Controller) existing(ctx context.Context, t *Topic) ([]string, error) {
 	return paths, nil
 }
 
-// lead chooses the first leader of a new partition: the first replica that lives. All live replicas are in sync, as nothing is written.
-func lead(p *Partition, brokers []int32) {
+// SetFirstLeader chooses the leader of a new partition: the first replica that is on one of the brokers. All such
+// replicas are in sync, as nothing is written.
+func (p *Partition) SetFirstLeader(brokers []int32) {
 	p.Leader, p.LeaderEpoch, p.Version = -1, 0, 0
 	p.ISR = []int32{}
 	for _, r := range p.Replicas {

@@ -8,9 +8,6 @@ import (
 	"gregor/internal/protocol"
 )
 
-// clusterMetadata is KRaft's own topic. Nobody may create it.
-const clusterMetadata = "__cluster_metadata"
-
 // CheckName says what is wrong with a topic name: nil or an *Error.
 func CheckName(name string) error {
 	if err := protocol.CheckTopicName(name); err != nil {
@@ -19,8 +16,8 @@ func CheckName(name string) error {
 	return nil
 }
 
-// unified is the form that two names must not share: metrics have '_' for '.'.
-func unified(name string) string { return strings.ReplaceAll(name, ".", "_") }
+// UnifiedName is the form that two names must not share: metrics have '_' for '.'.
+func UnifiedName(name string) string { return strings.ReplaceAll(name, ".", "_") }
 
 // findSpellings adds the existing names to found that consist of prefix and of something with the unified form of rest.
 // next returns the first existing name that is not less than its argument.

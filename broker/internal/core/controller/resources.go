@@ -49,8 +49,3 @@ func (c *Controller) Resources(ctx context.Context, kind ResourceKind) (map[stri
 	}
 	return all, nil
 }
-
-// AlterResource replaces the keys of one resource as a whole; without any it is forgotten. The keys are not checked.
-func (c *Controller) AlterResource(ctx context.Context, kind ResourceKind, name string, own map[string]string) error {
-	return c.replaceConfig(ctx, kind.ConfigPath(name), own)
-}

@@ -17,12 +17,12 @@ func TestResources(t *testing.T) {
 	}
 	want := map[string]map[string]string{"a/b c%": {"k": "v"}, "<default>": {"x": ""}}
 	for name, own := range want {
-		if err := c.AlterResource(t.Context(), Groups, name, own); err != nil {
+		if err := c.replaceConfig(t.Context(), Groups.ConfigPath(name), own); err != nil {
 			t.Fatal(err)
 		}
 	}
 	for _, own := range []map[string]string{{"k": "v"}, {"k": "w"}, {}, nil} {
-		if err := c.AlterResource(t.Context(), Groups, "gone", own); err != nil {
+		if err := c.replaceConfig(t.Context(), Groups.ConfigPath("gone"), own); err != nil {
 			t.Fatal(err)
 		}
 	}

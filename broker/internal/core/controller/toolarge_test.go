@@ -34,17 +34,11 @@ func TestLargeStepsAreDivided(t *testing.T) {
 	conf.Shared = true
 	c, err := Start(t.Context(), tree, conf)
 	must(t, err)
-	var topics []NewTopic
+	var topics []*Topic
 	for n := range 40 {
-		topics = append(topics, NewTopic{Name: fmt.Sprintf("t%02d", n), Partitions: 1, Replication: 1, Config: given(map[string]string{"long": strings.Repeat("x", 5000)})})
+		topics = append(topics, newTopic(fmt.Sprintf("t%02d", n), 1, map[string]string{"long": strings.Repeat("x", 5000)}))
 	}
-	res, err := c.CreateTopics(t.Context(), topics, false)
-	must(t, err)
-	for i := range res {
-		if res[i].Err != nil {
-			t.Fatalf("%s: %v", res[i].Topic.Name, res[i].Err)
-		}
-	}
+	must(t, c.store(t.Context(), topics...))
 	if got := c.mustLoad(t); len(got) != 40 || got[39].Partitions[0].Leader != 1 || len(got[39].Config["long"]) != 5000 {
 		t.Fatalf("%d topics", len(got))
 	}
@@ -58,8 +52,8 @@ func TestLargeStepsAreDivided(t *testing.T) {
 	if got := c.mustLoad(t); len(got) != 0 {
 		t.Errorf("%d topics are left", len(got))
 	}
-	topics[0].Config = given(map[string]string{"long": strings.Repeat("x", 21_000)})
-	if _, err := c.CreateTopics(t.Context(), topics[:1], false); !errors.Is(err, meta.ErrTooLarge) {
+	topics[0].Config = map[string]string{"long": strings.Repeat("x", 21_000)}
+	if err := c.store(t.Context(), topics[0]); !errors.Is(err, meta.ErrTooLarge) {
 		t.Errorf("a node that is too large by itself: %v", err)
 	}
 	if got := c.mustLoad(t); len(got) != 0 {

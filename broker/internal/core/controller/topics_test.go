@@ -16,57 +16,6 @@ import (
 	"gregor/internal/meta"
 )
 
-func TestCreatedTopicsAreKafkasNodesAndComeBack(t *testing.T) {
-	path := treeFile(t)
-	tree := openTree(t, path)
-	c := startOn(t, tree)
-	res, err := c.CreateTopics(t.Context(), []NewTopic{
-		{Name: "b", Partitions: 2, Replication: 1, Config: given(map[string]string{"cleanup.policy": "compact"})},
-		{Name: "bad name", Partitions: 1, Replication: 1},
-		{Name: "a", Partitions: -1, Replication: -1},
-	}, false)
-	if err != nil {
-		t.Fatal(err)
-	}
-	wantRefusal(t, res[1].Err, kerr.InvalidTopicException, "Topic name is invalid: 'bad name' contains one or more characters other than ASCII alphanumerics, '.', '_' and '-'")
-	id := FormatID(res[0].Topic.ID)
-	want := map[string]string{
-		"/brokers/topics/b":                    `{"partitions":{"0":[1],"1":[1]},"topic_id":"` + id + `","adding_replicas":{},"removing_replicas":{},"version":3}`,
-		"/brokers/topics/b/partitions/1/state": `{"controller_epoch":1,"leader":1,"version":1,"leader_epoch":0,"isr":[1]}`,
-		"/config/topics/b":                     `{"version":1,"config":{"cleanup.policy":"compact"}}`,
-		"/config/topics/a":                     `{"version":1,"config":{}}`,
-	}
-	for path, data := range want {
-		if got := get(t, tree, path); got != data {
-			t.Errorf("%s is\n%s, want\n%s", path, got, data)
-		}
-	}
-	c, _ = reload(t, tree, path)
-	got := c.mustLoad(t)
-	if want := []Topic{res[2].Topic, res[0].Topic}; !reflect.DeepEqual(got, want) {
-		t.Errorf("loaded\n%+v, want\n%+v", got, want)
-	}
-	if len(got[0].Partitions) != 3 {
-		t.Errorf("default number of partitions gave %d", len(got[0].Partitions))
-	}
-}
-
-func TestValidateOnlyWritesNothing(t *testing.T) {
-	c := start(t)
-	res, err := c.CreateTopics(t.Context(), []NewTopic{auto("a", 2, 1), auto("b", 0, 1)}, true)
-	if err != nil || res[0].Err != nil || len(res[0].Topic.Partitions) != 2 || res[1].Err == nil {
-		t.Fatalf("%+v, %v", res, err)
-	}
-	c.mustCreate(t, "c", 1)
-	if _, err := c.CreatePartitions(t.Context(), "c", 5, nil, true); err != nil {
-		t.Error(err)
-	}
-	topics := c.mustLoad(t)
-	if len(topics) != 1 || len(topics[0].Partitions) != 1 {
-		t.Errorf("topics are %+v", topics)
-	}
-}
-
 func TestDeletionSurvivesACrashAtEachStep(t *testing.T) {
 	path := treeFile(t)
 	tree := openTree(t, path)
@@ -84,8 +33,9 @@ func TestDeletionSurvivesACrashAtEachStep(t *testing.T) {
 	if len(topics) != 2 || !topics[0].Deleting || topics[0].Name != "gone" || len(topics[0].Partitions) != 3 || topics[1].Deleting {
 		t.Fatalf("after the mark: %+v", topics)
 	}
-	_, err := c.CreateTopic(t.Context(), "gone", 1, 1, nil)
-	wantRefusal(t, err, kerr.TopicAlreadyExists, "Topic 'gone' already exists.")
+	if rivals, err := c.rivals(t.Context(), []string{"gone"}); len(rivals) != 1 || err != nil {
+		t.Errorf("the name of a marked topic is free: %v, %v", rivals, err)
+	}
 	if err := c.CompleteDelete(t.Context(), "gone"); err != nil {
 		t.Fatal(err)
 	}
@@ -103,46 +53,6 @@ func TestDeletionSurvivesACrashAtEachStep(t *testing.T) {
 	}
 	if topics := c.mustLoad(t); len(topics) != 2 || topics[0].Deleting || len(topics[0].Partitions) != 1 {
 		t.Errorf("after all: %+v", topics)
-	}
-}
-
-func TestCreatePartitions(t *testing.T) {
-	path := treeFile(t)
-	tree := openTree(t, path)
-	c := startOn(t, tree)
-	created := c.mustCreate(t, "a", 2)
-	grown, err := c.CreatePartitions(t.Context(), "a", 4, nil, false)
-	if err != nil || len(grown.Partitions) != 4 || grown.ID != created.ID || grown.Config["retention.ms"] != "5" {
-		t.Fatalf("%+v, %v", grown, err)
-	}
-	grown, err = c.CreatePartitions(t.Context(), "a", 5, [][]int32{{1}}, false)
-	if err != nil {
-		t.Fatal(err)
-	}
-	refusals := []struct {
-		topic      string
-		count      int32
-		assignment [][]int32
-		code       *kerr.Error
-		message    string
-	}{
-		{"a", 5, nil, kerr.InvalidPartitions, "Topic already has 5 partition(s)."},
-		{"a", 2, nil, kerr.InvalidPartitions, "The topic a currently has 5 partition(s); 2 would not be an increase."},
-		{"a", -1, nil, kerr.InvalidPartitions, "The topic a currently has 5 partition(s); -1 would not be an increase."},
-		{"a", 1<<31 - 1, nil, kerr.PolicyViolation, "Excessively large number of additional partitions per request."},
-		{"b", 5, nil, kerr.UnknownTopicOrPartition, "This server does not host this topic-partition."},
-		{"a", 7, [][]int32{{1}}, kerr.InvalidReplicaAssignment, "Attempted to add 2 additional partition(s), but only 1 assignment(s) were specified."},
-		{"a", 6, [][]int32{{2}}, kerr.InvalidReplicaAssignment, "The manual partition assignment includes broker 2, but no such broker is registered. Start it, or choose among the live brokers [1]."},
-		{"a", 6, [][]int32{{}}, kerr.InvalidReplicaAssignment, "The manual partition assignment includes an empty replica list. Name at least one broker for each partition."},
-		{"a", 6, [][]int32{{1, 1}}, kerr.InvalidReplicaAssignment, "The manual partition assignment includes the broker 1 more than once. Put each replica on a different broker."},
-	}
-	for _, tt := range refusals {
-		_, err := c.CreatePartitions(t.Context(), tt.topic, tt.count, tt.assignment, false)
-		wantRefusal(t, err, tt.code, tt.message)
-	}
-	c, _ = reload(t, tree, path)
-	if got := c.mustLoad(t); !reflect.DeepEqual(got, []Topic{grown}) {
-		t.Errorf("loaded\n%+v, want\n%+v", got, grown)
 	}
 }
 
@@ -183,12 +93,9 @@ func TestNobodyLivesYet(t *testing.T) {
 	}
 	must(t, tree.Multi(t.Context(), meta.DeleteOp(meta.BrokerPath(1), meta.AnyVersion)))
 	load(nil, "-1/-1[] -1/-1[]")
-	if _, err := c.CreatePartitions(t.Context(), "old", 3, [][]int32{{1}}, false); err == nil {
-		t.Error("a partition is made for a broker that does not live")
-	}
 	must(t, c.Register(t.Context(), nil))
 	load([]int32{1}, "1/0[1] -1/-1[]")
-	grown, err := c.CreatePartitions(t.Context(), "old", 3, [][]int32{{1}}, false)
+	grown, err := c.growByOne(t.Context(), "old")
 	if err != nil || leaders(&grown) != "1/0[1] -1/-1[] 1/0[1]" {
 		t.Errorf("one partition more: %s, %v", leaders(&grown), err)
 	}
@@ -233,13 +140,13 @@ func TestConfigs(t *testing.T) {
 	c := startOn(t, tree)
 	c.mustCreate(t, "a", 1)
 	own := map[string]string{"flush.ms": "7"}
-	if err := c.AlterTopicConfig(t.Context(), "a", own); err != nil {
+	if err := c.replaceConfig(t.Context(), meta.TopicConfigPath("a"), own); err != nil {
 		t.Fatal(err)
 	}
-	wantRefusal(t, c.AlterTopicConfig(t.Context(), "b", own), kerr.UnknownTopicOrPartition, "This server does not host this topic-partition.")
+	wantRefusal(t, c.replaceConfig(t.Context(), meta.TopicConfigPath("b"), own), kerr.UnknownTopicOrPartition, "This server does not host this topic-partition.")
 	for name, value := range map[string]string{ClusterDefault: "1", BrokerName(1): "2"} {
 		for _, v := range []string{"0", value} {
-			if err := c.AlterBrokerConfig(t.Context(), name, map[string]string{"log.flush.interval.ms": v}); err != nil {
+			if err := c.replaceConfig(t.Context(), BrokerConfigPath(name), map[string]string{"log.flush.interval.ms": v}); err != nil {
 				t.Fatal(err)
 			}
 		}
@@ -249,7 +156,7 @@ func TestConfigs(t *testing.T) {
 		t.Errorf("topic has %v, want %v", got, own)
 	}
 	for name, want := range map[string]string{ClusterDefault: "1", BrokerName(1): "2", BrokerName(2): ""} {
-		got, err := c.BrokerConfig(t.Context(), name)
+		got, err := c.EntityConfig(t.Context(), BrokerConfigPath(name))
 		if err != nil || got["log.flush.interval.ms"] != want {
 			t.Errorf("%s has %v, %v", name, got, err)
 		}
@@ -257,7 +164,7 @@ func TestConfigs(t *testing.T) {
 	if got, want := get(t, tree, "/config/brokers/<default>"), `{"version":1,"config":{"log.flush.interval.ms":"1"}}`; got != want {
 		t.Errorf("got %s, want %s", got, want)
 	}
-	if err := c.AlterTopicConfig(t.Context(), "a", nil); err != nil || len(c.mustLoad(t)[0].Config) != 0 {
+	if err := c.replaceConfig(t.Context(), meta.TopicConfigPath("a"), nil); err != nil || len(c.mustLoad(t)[0].Config) != 0 {
 		t.Errorf("clearing: %v", err)
 	}
 }
@@ -298,7 +205,7 @@ func TestConcurrentChanges(t *testing.T) {
 	for i := range 8 {
 		wg.Go(func() {
 			name := "t" + strconv.Itoa(i)
-			if _, err := c.CreateTopic(t.Context(), name, 2, 1, nil); err != nil {
+			if _, err := c.create(t.Context(), name, 2, nil); err != nil {
 				t.Error(err)
 			}
 			first, _, err := c.AllocateProducerIDs(t.Context())
@@ -333,12 +240,12 @@ func TestConcurrentChanges(t *testing.T) {
 // thousand makes topics with partitions in a tree and reports how long its steps took.
 func thousand(t testing.TB, topics, partitions int) *Controller {
 	c := start(t)
-	var batch []NewTopic
+	var batch []*Topic
 	for i := range topics {
-		batch = append(batch, NewTopic{Name: fmt.Sprintf("topic-%04d", i), Partitions: int32(partitions), Replication: 1})
+		batch = append(batch, newTopic(fmt.Sprintf("topic-%04d", i), int32(partitions), nil))
 	}
 	began := time.Now()
-	if _, err := c.CreateTopics(t.Context(), batch, false); err != nil {
+	if err := c.store(t.Context(), batch...); err != nil {
 		t.Fatal(err)
 	}
 	t.Logf("creating %d × %d: %v", topics, partitions, time.Since(began))

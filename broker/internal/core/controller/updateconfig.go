@@ -16,29 +16,21 @@ import (
 // updateAttempts limits how often UpdateConfig starts over. Each conflict means that another writer has succeeded.
 const updateAttempts = 100
 
-// StoreConfig replaces the keys of a configuration node, unless the node has changed since it was read.
-type StoreConfig func(keys map[string]string) error
+// ConfigUpdate is one attempt of UpdateConfig.
+type ConfigUpdate struct {
+	// Store replaces the keys of the node, unless the node or a topic that ReadTopic has read has changed since.
+	Store func(keys map[string]string) error
+	// ReadTopic returns the stored keys of a topic on which the change depends.
+	ReadTopic func(topic string) (map[string]string, error)
+}
 
 // UpdateConfig changes the configuration node at path without losing what other brokers and tools write to it.
 //
-// It calls update with the stored keys, which update may modify. To write, update calls store once and returns its
-// error, if any. If another writer came first, store fails and update is called again with the new keys, so update
-// must have no lasting effect before store succeeds. The keys are not checked. Storing keys for a topic that does not
+// It calls update with the stored keys, which update may modify. To write, update calls Store once and returns its
+// error, if any. If another writer came first, Store fails and update is called again with the new keys, so update
+// must have no lasting effect before Store succeeds. The keys are not checked. Storing keys for a topic that does not
 // exist is an *Error.
-func (c *Controller) UpdateConfig(ctx context.Context, path string, update func(map[string]string, StoreConfig) error) error {
-	return c.UpdateDependentConfig(ctx, path, func(stored map[string]string, _ ReadTopicConfig, store StoreConfig) error {
-		return update(stored, store)
-	})
-}
-
-// ReadTopicConfig returns the stored keys of a topic.
-type ReadTopicConfig func(topic string) (map[string]string, error)
-
-// UpdateDependentConfig is UpdateConfig for a change that depends on the keys of other topics. If update has read any
-// that have changed by the time it stores, it is called again, so two brokers cannot both act on outdated keys.
-func (c *Controller) UpdateDependentConfig(
-	ctx context.Context, path string, update func(map[string]string, ReadTopicConfig, StoreConfig) error,
-) error {
+func (c *Controller) UpdateConfig(ctx context.Context, path string, update func(map[string]string, ConfigUpdate) error) error {
 	if err := c.SameCluster(ctx); err != nil {
 		return err // in a tree that was emptied, every key would seem to be at its default
 	}
@@ -55,12 +47,13 @@ func (c *Controller) UpdateDependentConfig(
 			return keys, err
 		}
 		conflict := false
-		err = update(stored, read, func(keys map[string]string) error {
+		store := func(keys map[string]string) error {
 			err := c.writeConfig(ctx, path, keys, version, guards...)
 			conflict = errors.Is(err, meta.ErrBadVersion) || errors.Is(err, meta.ErrNodeExists) ||
 				errors.Is(err, meta.ErrNoNode)
 			return err
-		})
+		}
+		err = update(stored, ConfigUpdate{Store: store, ReadTopic: read})
 		if !conflict {
 			return err
 		}
@@ -74,11 +67,6 @@ func unchanged(path string, version int32) []meta.Op {
 		return []meta.Op{meta.CreateOp(path, nil, meta.Persistent), meta.DeleteOp(path, meta.AnyVersion)}
 	}
 	return []meta.Op{meta.CheckOp(path, version)}
-}
-
-// replaceConfig stores keys at path, whatever the node holds.
-func (c *Controller) replaceConfig(ctx context.Context, path string, keys map[string]string) error {
-	return c.UpdateConfig(ctx, path, func(_ map[string]string, store StoreConfig) error { return store(keys) })
 }
 
 // confirmMissing returns meta.ErrNodeExists for a node that was only missing because this broker's reads lag.

@@ -83,7 +83,7 @@ func newRuns(c *Config, nodeID int32) *runs {
 // begin replaces the evidence.
 func (r *runs) examine(ctx context.Context) error {
 	stored := map[string]int64{}
-	err := r.config.Metadata.UpdateConfig(ctx, r.path, func(keys map[string]string, _ controller.StoreConfig) error {
+	err := r.config.Metadata.UpdateConfig(ctx, r.path, func(keys map[string]string, _ controller.ConfigUpdate) error {
 		for key, value := range keys {
 			stored[key], _ = strconv.ParseInt(value, 10, 64) // what is no number proves nothing
 		}
@@ -181,14 +181,14 @@ func (r *runs) begin(ctx context.Context) error {
 	for dir, s := range r.stamps {
 		r.write(dir, stamp{Directory: s.Directory, Run: r.latest, Discarded: r.discarded})
 	}
-	return r.config.Metadata.UpdateConfig(ctx, r.path, func(keys map[string]string, store controller.StoreConfig) error {
+	return r.config.Metadata.UpdateConfig(ctx, r.path, func(keys map[string]string, u controller.ConfigUpdate) error {
 		keys[latestKey] = number
 		for _, s := range r.stamps {
 			if s.Run == r.latest {
 				keys[s.Directory] = number
 			}
 		}
-		return store(keys)
+		return u.Store(keys)
 	})
 }
 

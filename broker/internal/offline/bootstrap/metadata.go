@@ -133,24 +133,30 @@ func (s *Store) controllerConfig(d *logdir.Set) controller.Config {
 		features.GroupProtocols, features.StreamsGroups, election.Capability, metanode.TombstoneCapability,
 		link.Capability, link.ForksCapability, metanode.CordonCapability, clustersettings.Capability)
 	return controller.Config{
-		BrokerID:        s.NodeID,
-		ClusterID:       d.ClusterID(),
-		Endpoints:       s.config.Endpoints(),
-		Rack:            s.config.Initial.Rack,
-		Capabilities:    capabilities,
+		BrokerID:       s.NodeID,
+		ClusterID:      d.ClusterID(),
+		Endpoints:      s.config.Endpoints(),
+		Rack:           s.config.Initial.Rack,
+		Capabilities:   capabilities,
+		Shared:         s.config.Initial.InCluster(),
+		MaxReplication: maxReplication,
+		ObserveConfig:  s.Ledger.Retention.Observe,
+		KnownID:        s.config.Replicas.KnownID,
+		Now:            s.config.Now,
+		Logger:         s.config.TreeLogger,
+	}
+}
+
+// NewPlanner returns the planner of new topics and partitions. The store must be open.
+func (s *Store) NewPlanner() *topics.Planner {
+	return topics.NewPlanner(s.Controller, topics.Placement{
 		Partitions:      s.config.Initial.NumPartitions,
 		Replication:     s.config.Initial.DefaultReplicationFactor,
 		CheckConfig:     s.checkTopicConfig,
 		CheckReplicable: s.checkReplicable,
-		Shared:          s.config.Initial.InCluster(),
-		MaxReplication:  maxReplication,
 		Cordoned:        s.config.Settings.AllCordoned,
 		Unavailable:     s.unavailableBrokers,
-		ObserveConfig:   s.Ledger.Retention.Observe,
-		KnownID:         s.config.Replicas.KnownID,
-		Now:             s.config.Now,
-		Logger:          s.config.TreeLogger,
-	}
+	})
 }
 
 func (s *Store) checkTopicConfig(overrides map[string]string) error {

@@ -7,7 +7,7 @@ import (
 	"gregor/broker/internal/core/metanode"
 )
 
-// unavailableBrokers implements controller.Config.Unavailable.
+// unavailableBrokers implements topics.Placement.Unavailable.
 func (s *Store) unavailableBrokers(ctx context.Context, registered []int32) (map[int32]string, error) {
 	if !s.config.Initial.InCluster() {
 		return nil, nil

@@ -32,7 +32,7 @@ func (m *Manager) Alter(ctx context.Context, scope Scope, validateOnly, byName b
 	if d[other], err = m.readScope(ctx, other); err != nil {
 		return err
 	}
-	return m.control.UpdateConfig(ctx, m.path(scope), func(stored configsync.Keys, store controller.StoreConfig) error {
+	return m.control.UpdateConfig(ctx, m.path(scope), func(stored configsync.Keys, u controller.ConfigUpdate) error {
 		stored, _, _ = m.decrypt(stored) // what it cannot decrypt, the request may replace or delete
 		d[scope] = stored
 		effective, err := m.with(d)
@@ -73,7 +73,7 @@ func (m *Manager) Alter(ctx context.Context, scope Scope, validateOnly, byName b
 		if validateOnly {
 			return m.listeners.Validate(next)
 		}
-		if err := m.switchTo(ctx, next, func() error { return store(encrypted) }); err != nil {
+		if err := m.switchTo(ctx, next, func() error { return u.Store(encrypted) }); err != nil {
 			return err
 		}
 		m.logged[scope] = edited // by the caller, who knows the sender

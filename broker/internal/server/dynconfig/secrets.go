@@ -104,7 +104,7 @@ func (m *Manager) reencrypt(ctx context.Context) error {
 		return nil
 	}
 	node := m.path(ThisBroker)
-	return m.control.UpdateConfig(ctx, node, func(stored configsync.Keys, store controller.StoreConfig) error {
+	return m.control.UpdateConfig(ctx, node, func(stored configsync.Keys, u controller.ConfigUpdate) error {
 		keys, outdated, err := m.decrypt(stored)
 		if err != nil || !outdated {
 			return nil // readScope reports the error
@@ -112,7 +112,7 @@ func (m *Manager) reencrypt(ctx context.Context) error {
 		if stored, err = m.encrypt(keys); err != nil {
 			return err
 		}
-		return store(stored)
+		return u.Store(stored)
 	})
 }
 

@@ -60,7 +60,7 @@ func NewBrokers(control *controller.Controller, tree meta.Tree, catalog *replica
 // metanode.KnownBrokersPath, from one goroutine at a time. Every broker does so, because the controller may be an
 // Apache Kafka.
 func (b *Brokers) Refresh(ctx context.Context) error {
-	return b.control.UpdateConfig(ctx, CapablePath, func(stored map[string]string, store controller.StoreConfig) error {
+	return b.control.UpdateConfig(ctx, CapablePath, func(stored map[string]string, u controller.ConfigUpdate) error {
 		known, err := metanode.KnownBrokers(ctx, b.tree)
 		if err != nil {
 			return err
@@ -87,7 +87,7 @@ func (b *Brokers) Refresh(ctx context.Context) error {
 		if maps.Equal(capable, stored) {
 			return nil
 		}
-		return store(capable)
+		return u.Store(capable)
 	})
 }
 

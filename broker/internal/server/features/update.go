@@ -52,14 +52,14 @@ func (l *Levels) update(ctx context.Context, req api.Request, r *kmsg.UpdateFeat
 	if !l.control.Seated() {
 		return controller.ErrNotController
 	}
-	return l.control.UpdateConfig(ctx, Path, func(stored map[string]string, store controller.StoreConfig) error {
-		return l.finalize(req, r, stored, store)
+	return l.control.UpdateConfig(ctx, Path, func(stored map[string]string, u controller.ConfigUpdate) error {
+		return l.finalize(req, r, stored, u.Store)
 	})
 }
 
 // finalize applies a request to the stored levels. Clients see the result once it is durable.
 func (l *Levels) finalize(
-	req api.Request, r *kmsg.UpdateFeaturesRequest, stored map[string]string, store controller.StoreConfig,
+	req api.Request, r *kmsg.UpdateFeaturesRequest, stored map[string]string, store func(map[string]string) error,
 ) error {
 	now, err := l.parse(stored)
 	if err != nil {

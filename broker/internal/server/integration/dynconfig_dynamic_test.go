@@ -13,6 +13,7 @@ import (
 	"gregor/broker/internal/server/dynconfig"
 	"gregor/broker/internal/testkit/brokertest"
 	"gregor/broker/internal/testkit/kafkatest"
+	"gregor/internal/meta"
 	"gregor/log/batch"
 )
 
@@ -120,11 +121,7 @@ func TestDangerousDynamicSettings(t *testing.T) {
 func TestStoredZeroRetention(t *testing.T) {
 	dir := t.TempDir()
 	b := brokertest.Start(t, dir)
-	err := b.Controller().AlterBrokerConfig(t.Context(), "0",
-		map[string]string{"log.retention.ms": "0", "max.connections": "50"})
-	if err != nil {
-		t.Fatal(err)
-	}
+	b.StoreConfig(meta.BrokerConfigPath(0), map[string]string{"log.retention.ms": "0", "max.connections": "50"})
 	b.Stop()
 	b = brokertest.Start(t, dir, "log.retention.hours", "-1")
 	if s := b.Settings(); s.Defaults.RetentionMs != -1 || s.MaxConnections != 50 {

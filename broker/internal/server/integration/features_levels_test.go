@@ -156,12 +156,7 @@ func TestFeatureLevelOnZooKeeper(t *testing.T) {
 func TestFeatureFromTheFuture(t *testing.T) {
 	dir := t.TempDir()
 	b := brokertest.Start(t, dir)
-	level := "9"
-	_, err := b.Controller().AlterEntity(t.Context(), features.Path,
-		map[string]*string{kafkatest.TransactionVersion: &level})
-	if err != nil {
-		t.Fatal(err)
-	}
+	brokertest.EditConfig(t, b.Controller(), features.Path, kafkatest.TransactionVersion, "9")
 	b.Stop()
 	again := brokertest.New(t, broker.Config{}, dir)
 	if err := again.Start(t.Context()); err == nil ||
@@ -177,11 +172,8 @@ func TestFeatureOfAnotherBroker(t *testing.T) {
 	levels := brokertest.Part[*features.Levels](b)
 	finalize := func(level, epoch string) {
 		t.Helper()
-		_, err := b.Controller().AlterEntity(t.Context(), features.Path,
-			map[string]*string{kafkatest.TransactionVersion: &level, "epoch": &epoch})
-		if err != nil {
-			t.Fatal(err)
-		}
+		brokertest.EditConfig(t, b.Controller(), features.Path, kafkatest.TransactionVersion, level)
+		brokertest.EditConfig(t, b.Controller(), features.Path, "epoch", epoch)
 	}
 	refresh := func(fails bool, level int16, epoch int64) {
 		t.Helper()

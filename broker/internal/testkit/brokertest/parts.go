@@ -3,6 +3,7 @@ package brokertest
 import (
 	"fmt"
 
+	"gregor/broker/internal/controlplane/topics"
 	"gregor/broker/internal/core/cluster"
 	"gregor/broker/internal/core/controller"
 	"gregor/broker/internal/replication/replica"
@@ -49,3 +50,6 @@ func (b *Broker) Controller() *controller.Controller { return Part[*controller.C
 
 // Tree returns the metadata tree.
 func (b *Broker) Tree() meta.Tree { return Part[meta.Tree](b) }
+
+// Planner returns what decides on new topics and partitions. What it stores reaches only the metadata.
+func (b *Broker) Planner() *topics.Planner { return Part[*topics.Planner](b) }

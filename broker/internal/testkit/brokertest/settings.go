@@ -2,8 +2,10 @@ package brokertest
 
 import (
 	"slices"
+	"testing"
 
 	"gregor/broker"
+	"gregor/broker/internal/core/controller"
 	"gregor/broker/internal/server/dynconfig"
 	"gregor/internal/config"
 	"gregor/internal/meta"
@@ -48,4 +50,16 @@ func (b *Broker) StoredConfig(path string) map[string]string {
 		b.T.Fatal(err)
 	}
 	return keys
+}
+
+// EditConfig sets one key of a configuration node through a controller, without any check. An empty value removes it.
+func EditConfig(t testing.TB, control *controller.Controller, path, key, value string) {
+	t.Helper()
+	Must(t, control.UpdateConfig(t.Context(), path, func(keys map[string]string, u controller.ConfigUpdate) error {
+		keys[key] = value
+		if value == "" {
+			delete(keys, key)
+		}
+		return u.Store(keys)
+	}))
 }

@@ -1,4 +1,4 @@
-package controller
+package topics
 
 import (
 	"fmt"
@@ -7,96 +7,77 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kerr"
 
+	"gregor/broker/internal/core/controller"
+	"gregor/broker/internal/core/kafkaerr"
 	"gregor/internal/config/systemtopic"
 )
 
 // maxPartitionsPerRequest is how many partitions Kafka makes in one request.
 const maxPartitionsPerRequest = 10000
 
-// NewTopic is a topic to be created.
-type NewTopic struct {
-	Name string
-	// Partitions and Replication are -1 for the default, and with an Assignment.
-	Partitions  int32
-	Replication int16
-	// Assignment chooses the replicas by hand; empty leaves it to the controller.
-	Assignment []Assignment
-	// Config is the topic's own keys. A nil value is an error that is reported for the topic.
-	Config map[string]*string
-}
+// clusterMetadata is KRaft's own topic. Nobody may create it.
+const clusterMetadata = "__cluster_metadata"
 
-// Assignment is the replicas of one partition, the preferred leader first.
-type Assignment struct {
-	Partition int32
-	Replicas  []int32
-}
-
-// cluster is what planning needs to know.
-type cluster struct {
+// planInput is what planning needs to know.
+type planInput struct {
 	topics  map[string]struct{} // at least those that new ones could conflict with
 	brokers []int32             // available, sorted
-	// unavailable are the other brokers of the cluster, sorted; see Config.Unavailable.
+	// unavailable are the other brokers of the cluster, sorted; see Placement.Unavailable.
 	unavailable []int32
 	suspected   []int32 // those of them that are registered, sorted
 	cordoned    []int32 // the brokers, available or not, that take no new replicas
 	racks       map[int32]string
 	start       int // broker that the first leader is chosen from, as an index
-	conf        *Config
-}
-
-// plan is what becomes of one NewTopic: a topic with its state, or an *Error.
-type plan struct {
-	topic Topic
-	err   error
+	conf        *Placement
 }
 
 // planTopics decides on a whole request, without side effects. Topics of one request see each other, in order. The caller has seen to it that
 // no name is there twice.
-func planTopics(cl *cluster, topics []NewTopic) []plan {
+func planTopics(cl *planInput, topics []controller.NewTopic) []CreateResult {
 	taken := map[string]string{}
 	for name := range cl.topics {
-		taken[unified(name)] = name
+		taken[controller.UnifiedName(name)] = name
 	}
 	total := 0
-	plans := make([]plan, len(topics))
+	plans := make([]CreateResult, len(topics))
 	for i := range topics {
 		if total > maxPartitionsPerRequest {
 			break // no more of what is not made anyway
 		}
 		p := &plans[i]
-		p.topic, p.err = planTopic(cl, taken, &topics[i])
-		if p.err != nil {
+		p.Topic, p.Err = planTopic(cl, taken, &topics[i])
+		if p.Err != nil {
 			continue
 		}
-		total += len(p.topic.Partitions)
-		taken[unified(p.topic.Name)] = p.topic.Name
-		cl.start += len(p.topic.Partitions)
+		total += len(p.Topic.Partitions)
+		taken[controller.UnifiedName(p.Topic.Name)] = p.Topic.Name
+		cl.start += len(p.Topic.Partitions)
 	}
 	if total > maxPartitionsPerRequest {
 		for i := range plans {
-			plans[i] = plan{err: tooManyPartitions()}
+			plans[i] = CreateResult{Err: tooManyPartitions()}
 		}
 	}
 	return plans
 }
 
 // planTopic checks in Kafka's order: name, existence, configuration, numbers.
-func planTopic(cl *cluster, taken map[string]string, n *NewTopic) (Topic, error) {
+func planTopic(cl *planInput, taken map[string]string, n *controller.NewTopic) (controller.Topic, error) {
 	if n.Name == clusterMetadata {
-		return Topic{}, refuse(kerr.InvalidRequest, "Creation of internal topic %s is prohibited.", n.Name)
+		return controller.Topic{}, kafkaerr.New(kerr.InvalidRequest, "Creation of internal topic %s is prohibited.", n.Name)
 	}
-	if err := CheckName(n.Name); err != nil {
-		return Topic{}, err
+	if err := controller.CheckName(n.Name); err != nil {
+		return controller.Topic{}, err
 	}
 	if _, ok := cl.topics[n.Name]; ok {
-		return Topic{}, refuse(kerr.TopicAlreadyExists, "Topic '%s' already exists.", n.Name)
+		return controller.Topic{}, kafkaerr.New(kerr.TopicAlreadyExists, "Topic '%s' already exists.", n.Name)
 	}
-	if other, ok := taken[unified(n.Name)]; ok {
-		return Topic{}, refuse(kerr.InvalidTopicException, "Topic '%s' collides with existing topic: %s", n.Name, other)
+	if other, ok := taken[controller.UnifiedName(n.Name)]; ok {
+		return controller.Topic{}, kafkaerr.New(kerr.InvalidTopicException, "Topic '%s' collides with existing topic: %s", n.Name, other)
 	}
 	config, err := planConfig(cl.conf, n.Config)
 	if err != nil {
-		return Topic{}, err
+		return controller.Topic{}, err
 	}
 	var replicas [][]int32
 	if len(n.Assignment) > 0 {
@@ -105,12 +86,12 @@ func planTopic(cl *cluster, taken map[string]string, n *NewTopic) (Topic, error)
 		replicas, err = planAutomatic(cl, n)
 	}
 	if err != nil {
-		return Topic{}, err
+		return controller.Topic{}, err
 	}
 	if err := cl.conf.checkReplicable(n, config, len(replicas[0])); err != nil {
-		return Topic{}, err
+		return controller.Topic{}, err
 	}
-	t := Topic{Name: n.Name, ID: NewID(), Config: config, Partitions: make([]Partition, len(replicas))}
+	t := controller.Topic{Name: n.Name, ID: controller.NewID(), Config: config, Partitions: make([]controller.Partition, len(replicas))}
 	for i := range t.Partitions {
 		t.Partitions[i].Replicas = replicas[i]
 		cl.lead(&t.Partitions[i])
@@ -118,7 +99,7 @@ func planTopic(cl *cluster, taken map[string]string, n *NewTopic) (Topic, error)
 	return t, nil
 }
 
-func planConfig(conf *Config, given map[string]*string) (map[string]string, error) {
+func planConfig(conf *Placement, given map[string]*string) (map[string]string, error) {
 	own := make(map[string]string, len(given))
 	var null []string
 	for k, v := range given {
@@ -130,21 +111,21 @@ func planConfig(conf *Config, given map[string]*string) (map[string]string, erro
 	}
 	if null != nil {
 		slices.Sort(null)
-		return nil, refuse(kerr.InvalidConfig, "Null value not supported for topic configs: %s", strings.Join(null, ","))
+		return nil, kafkaerr.New(kerr.InvalidConfig, "Null value not supported for topic configs: %s", strings.Join(null, ","))
 	}
 	if err := conf.CheckConfig(own); err != nil {
-		return nil, &Error{kerr.InvalidConfig, err.Error()}
+		return nil, kafkaerr.New(kerr.InvalidConfig, "%v", err)
 	}
 	return own, nil
 }
 
-func planAutomatic(cl *cluster, n *NewTopic) ([][]int32, error) {
+func planAutomatic(cl *planInput, n *controller.NewTopic) ([][]int32, error) {
 	partitions, replication := n.Partitions, int(n.Replication)
 	switch {
 	case replication < -1 || replication == 0:
-		return nil, refuse(kerr.InvalidReplicationFactor, "Replication factor must be larger than 0, or -1 to use the default value.")
+		return nil, kafkaerr.New(kerr.InvalidReplicationFactor, "Replication factor must be larger than 0, or -1 to use the default value.")
 	case partitions < -1 || partitions == 0:
-		return nil, refuse(kerr.InvalidPartitions, "Number of partitions was set to an invalid non-positive value.")
+		return nil, kafkaerr.New(kerr.InvalidPartitions, "Number of partitions was set to an invalid non-positive value.")
 	}
 	if partitions == -1 {
 		partitions = cl.conf.Partitions
@@ -160,7 +141,7 @@ func planAutomatic(cl *cluster, n *NewTopic) ([][]int32, error) {
 	}
 	if n.Replication == -1 || systemtopic.IsInternal(n.Name) {
 		// A file that was written for a cluster must work on one machine too. A cluster waits for its brokers instead.
-		if replication = cl.conf.replicas(replication); !cl.conf.Shared {
+		if replication = cl.conf.replicas(replication); !cl.conf.shared {
 			replication = min(replication, possible)
 		}
 	}
@@ -172,7 +153,7 @@ func planAutomatic(cl *cluster, n *NewTopic) ([][]int32, error) {
 		return nil, tooFewBrokers(replication, brokers, cl.withCordons(fix))
 	}
 	if replication > possible {
-		return nil, refuse(kerr.InvalidReplicationFactor, tooManyReplicas, replication, possible)
+		return nil, kafkaerr.New(kerr.InvalidReplicationFactor, tooManyReplicas, replication, possible)
 	}
 	return ring.filled(cl.spares(), replication).assign(0, partitions, replication, cl.start), nil
 }
@@ -180,8 +161,8 @@ func planAutomatic(cl *cluster, n *NewTopic) ([][]int32, error) {
 // tooManyReplicas says that Config.MaxReplication is exceeded.
 const tooManyReplicas = "Partitions with %d replicas cannot be created: this controller allows at most %d."
 
-// checkReplicable asks Config.CheckReplicable about a new topic with so many replicas.
-func (c *Config) checkReplicable(n *NewTopic, own map[string]string, replicas int) error {
+// checkReplicable asks Placement.CheckReplicable about a new topic with so many replicas.
+func (c *Placement) checkReplicable(n *controller.NewTopic, own map[string]string, replicas int) error {
 	if replicas == 1 || c.CheckReplicable == nil {
 		return nil
 	}
@@ -189,35 +170,35 @@ func (c *Config) checkReplicable(n *NewTopic, own map[string]string, replicas in
 	case err == nil:
 		return nil
 	case len(n.Assignment) > 0:
-		return &Error{kerr.InvalidReplicaAssignment, err.Error()}
+		return kafkaerr.New(kerr.InvalidReplicaAssignment, "%v", err)
 	default:
-		return &Error{kerr.InvalidReplicationFactor, err.Error()}
+		return kafkaerr.New(kerr.InvalidReplicationFactor, "%v", err)
 	}
 }
 
 // replicas is how many a partition can have with so many brokers.
-func (c *Config) replicas(brokers int) int {
-	if c.MaxReplication > 0 {
-		return min(brokers, int(c.MaxReplication))
+func (c *Placement) replicas(brokers int) int {
+	if c.maxReplication > 0 {
+		return min(brokers, int(c.maxReplication))
 	}
 	return brokers
 }
 
-func tooManyPartitions() *Error {
-	return refuse(kerr.PolicyViolation, "Excessively large number of partitions per request.")
+func tooManyPartitions() error {
+	return kafkaerr.New(kerr.PolicyViolation, "Excessively large number of partitions per request.")
 }
 
-func tooFewBrokers(replication, brokers int, fix string) *Error {
-	return refuse(kerr.InvalidReplicationFactor, "Unable to replicate the partition %d time(s): The target replication "+
+func tooFewBrokers(replication, brokers int, fix string) error {
+	return kafkaerr.New(kerr.InvalidReplicationFactor, "Unable to replicate the partition %d time(s): The target replication "+
 		"factor of %[1]d cannot be reached because only %d broker(s) are registered. %s", replication, brokers, fix)
 }
 
-func planManual(cl *cluster, n *NewTopic) ([][]int32, error) {
+func planManual(cl *planInput, n *controller.NewTopic) ([][]int32, error) {
 	if n.Replication != -1 {
-		return nil, refuse(kerr.InvalidRequest, "A manual partition assignment was specified, but replication factor was not set to -1.")
+		return nil, kafkaerr.New(kerr.InvalidRequest, "A manual partition assignment was specified, but replication factor was not set to -1.")
 	}
 	if n.Partitions != -1 {
-		return nil, refuse(kerr.InvalidRequest, "A manual partition assignment was specified, but numPartitions was not set to -1.")
+		return nil, kafkaerr.New(kerr.InvalidRequest, "A manual partition assignment was specified, but numPartitions was not set to -1.")
 	}
 	if len(n.Assignment) > maxPartitionsPerRequest {
 		return nil, tooManyPartitions()
@@ -226,13 +207,13 @@ func planManual(cl *cluster, n *NewTopic) ([][]int32, error) {
 	width := len(n.Assignment[0].Replicas)
 	for _, a := range n.Assignment {
 		if _, ok := byNumber[a.Partition]; ok {
-			return nil, refuse(kerr.InvalidReplicaAssignment, "Found multiple manual partition assignments for partition %d", a.Partition)
+			return nil, kafkaerr.New(kerr.InvalidReplicaAssignment, "Found multiple manual partition assignments for partition %d", a.Partition)
 		}
 		if err := cl.checkChosen(a.Replicas, width); err != nil {
 			return nil, err
 		}
 		if n := cl.conf.replicas(len(a.Replicas)); len(a.Replicas) > n {
-			return nil, refuse(kerr.InvalidReplicaAssignment, tooManyReplicas, len(a.Replicas), n)
+			return nil, kafkaerr.New(kerr.InvalidReplicaAssignment, tooManyReplicas, len(a.Replicas), n)
 		}
 		byNumber[a.Partition] = a.Replicas
 	}
@@ -240,7 +221,7 @@ func planManual(cl *cluster, n *NewTopic) ([][]int32, error) {
 	for i := range replicas {
 		r, ok := byNumber[int32(i)]
 		if !ok {
-			return nil, refuse(kerr.InvalidReplicaAssignment, "partitions should be a consecutive 0-based integer sequence")
+			return nil, kafkaerr.New(kerr.InvalidReplicaAssignment, "partitions should be a consecutive 0-based integer sequence")
 		}
 		replicas[i] = slices.Clone(r)
 	}
@@ -248,35 +229,26 @@ func planManual(cl *cluster, n *NewTopic) ([][]int32, error) {
 }
 
 // checkReplicas checks the replicas that someone chose for one partition; width is how many the others have.
-func (cl *cluster) checkReplicas(replicas []int32, width int) error {
+func (cl *planInput) checkReplicas(replicas []int32, width int) error {
 	if len(replicas) == 0 {
-		return refuse(kerr.InvalidReplicaAssignment, "The manual partition assignment includes an empty replica list. "+
+		return kafkaerr.New(kerr.InvalidReplicaAssignment, "The manual partition assignment includes an empty replica list. "+
 			"Name at least one broker for each partition.")
 	}
 	sorted := slices.Sorted(slices.Values(replicas))
 	for i, id := range sorted {
 		if !slices.Contains(cl.brokers, id) && !slices.Contains(cl.unavailable, id) {
-			return refuse(kerr.InvalidReplicaAssignment, "The manual partition assignment includes broker %d, but no such broker is registered. "+
+			return kafkaerr.New(kerr.InvalidReplicaAssignment, "The manual partition assignment includes broker %d, but no such broker is registered. "+
 				"Start it, or choose among the live brokers %v.", id, cl.brokers)
 		}
 		if i > 0 && sorted[i-1] == id {
-			return refuse(kerr.InvalidReplicaAssignment, "The manual partition assignment includes the broker %d more than once. "+
+			return kafkaerr.New(kerr.InvalidReplicaAssignment, "The manual partition assignment includes the broker %d more than once. "+
 				"Put each replica on a different broker.", id)
 		}
 	}
 	if len(replicas) != width {
-		return refuse(kerr.InvalidReplicaAssignment, "The manual partition assignment includes a partition with %d replica(s), but this is not consistent with previous partitions, which have %d replica(s). "+
+		return kafkaerr.New(kerr.InvalidReplicaAssignment, "The manual partition assignment includes a partition with %d replica(s), but this is not consistent with previous partitions, which have %d replica(s). "+
 			"Give all partitions the same number.",
 			len(replicas), width)
 	}
 	return nil
-}
-
-// given makes a NewTopic's Config of keys that all have values.
-func given(own map[string]string) map[string]*string {
-	out := make(map[string]*string, len(own))
-	for k, v := range own {
-		out[k] = &v
-	}
-	return out
 }

@@ -1,4 +1,4 @@
-package controller
+package topics
 
 import (
 	"errors"
@@ -9,12 +9,14 @@ import (
 	"testing"
 
 	"github.com/twmb/franz-go/pkg/kerr"
+
+	"gregor/broker/internal/core/controller"
 )
 
 // rackedCluster has brokers with ids from 0, as many in each rack as sizes says.
-func rackedCluster(sizes ...int) *cluster {
+func rackedCluster(sizes ...int) *planInput {
 	cl := testCluster()
-	cl.racks, cl.conf.Shared = map[int32]string{}, true
+	cl.racks, cl.conf.shared = map[int32]string{}, true
 	for rack, size := range sizes {
 		for range size {
 			id := int32(len(cl.brokers))
@@ -95,11 +97,11 @@ func TestFailedBrokersPartitionsGoToAllOthers(t *testing.T) {
 func TestBrokerWithoutRackAmongRacks(t *testing.T) {
 	cl := rackedCluster(1, 1, 1)
 	delete(cl.racks, 1)
-	plans := planTopics(cl, []NewTopic{
+	plans := planTopics(cl, []controller.NewTopic{
 		auto("two", 3, 2), auto("one", 3, 1), auto("__consumer_offsets", 3, 3), manual("chosen", "0:0,1")})
 	for i, p := range plans {
-		if p.err != nil {
-			t.Errorf("topic %d: %v", i, p.err)
+		if p.Err != nil {
+			t.Errorf("topic %d: %v", i, p.Err)
 		}
 	}
 }
@@ -107,8 +109,8 @@ func TestBrokerWithoutRackAmongRacks(t *testing.T) {
 func TestClusterDoesNotLowerReplicationFactors(t *testing.T) {
 	cl := rackedCluster(2)
 	cl.conf.Replication = 3
-	for i, p := range planTopics(cl, []NewTopic{auto("default", 1, -1), auto("__consumer_offsets", 1, 3)}) {
-		if !errors.Is(p.err, kerr.InvalidReplicationFactor) {
+	for i, p := range planTopics(cl, []controller.NewTopic{auto("default", 1, -1), auto("__consumer_offsets", 1, 3)}) {
+		if !errors.Is(p.Err, kerr.InvalidReplicationFactor) {
 			t.Errorf("topic %d: %+v", i, p)
 		}
 	}
@@ -117,13 +119,13 @@ func TestClusterDoesNotLowerReplicationFactors(t *testing.T) {
 func TestGrowContinuesTheRacks(t *testing.T) {
 	cl := rackedCluster(2, 2, 2)
 	cl.start = 4
-	want := planTopics(cl, []NewTopic{auto("whole", 12, 3)})[0].topic
+	want := planTopics(cl, []controller.NewTopic{auto("whole", 12, 3)})[0].Topic
 	cl.start = 4
-	got := planTopics(cl, []NewTopic{auto("grown", 5, 3)})[0].topic
+	got := planTopics(cl, []controller.NewTopic{auto("grown", 5, 3)})[0].Topic
 	if err := grow(cl, &got, 7, nil); err != nil {
 		t.Fatal(err)
 	}
-	sameReplicas := func(a, b Partition) bool { return slices.Equal(a.Replicas, b.Replicas) }
+	sameReplicas := func(a, b controller.Partition) bool { return slices.Equal(a.Replicas, b.Replicas) }
 	if !slices.EqualFunc(got.Partitions, want.Partitions, sameReplicas) {
 		t.Errorf("got %v, want %v", got.Partitions, want.Partitions)
 	}

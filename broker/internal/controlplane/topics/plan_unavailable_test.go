@@ -1,4 +1,4 @@
-package controller
+package topics
 
 import (
 	"errors"
@@ -7,6 +7,8 @@ import (
 	"testing"
 
 	"github.com/twmb/franz-go/pkg/kerr"
+
+	"gregor/broker/internal/core/controller"
 )
 
 func TestReplicasOnUnavailableBrokers(t *testing.T) {
@@ -32,16 +34,16 @@ func TestReplicasOnUnavailableBrokers(t *testing.T) {
 				cl.racks[int32(id)] = string(rack)
 			}
 			brokers := len(c.up) + len(c.used)
-			p := planTopics(cl, []NewTopic{auto("n", int32(2*brokers), c.replication)})[0]
-			if p.err == nil {
-				p.err = grow(cl, &p.topic, 2*brokers, nil)
+			p := planTopics(cl, []controller.NewTopic{auto("n", int32(2*brokers), c.replication)})[0]
+			if p.Err == nil {
+				p.Err = grow(cl, &p.Topic, 2*brokers, nil)
 			}
-			if p.err != nil {
-				t.Fatal(p.err)
+			if p.Err != nil {
+				t.Fatal(p.Err)
 			}
 			preferred := map[int32]int{}
 			isDown := func(id int32) bool { return slices.Contains(c.down, id) }
-			for _, part := range p.topic.Partitions {
+			for _, part := range p.Topic.Partitions {
 				preferred[part.Replicas[0]]++
 				up := slices.DeleteFunc(slices.Clone(part.Replicas), isDown)
 				if len(part.Replicas) != int(c.replication) || len(up) != int(c.replication)-len(c.used) ||
@@ -62,14 +64,14 @@ func TestSuspectedBrokerGetsReplicasBeforeAMissingOne(t *testing.T) {
 	for _, racks := range []map[int32]string{{}, {0: "a", 1: "b", 2: "a", 3: "c"}} {
 		cl := testCluster(1, 3)
 		cl.unavailable, cl.suspected, cl.racks = []int32{0, 2}, []int32{2}, racks
-		p := planTopics(cl, []NewTopic{auto("n", 3, 3)})[0]
-		if p.err == nil {
-			p.err = grow(cl, &p.topic, 3, nil)
+		p := planTopics(cl, []controller.NewTopic{auto("n", 3, 3)})[0]
+		if p.Err == nil {
+			p.Err = grow(cl, &p.Topic, 3, nil)
 		}
-		if p.err != nil {
-			t.Fatal(p.err)
+		if p.Err != nil {
+			t.Fatal(p.Err)
 		}
-		for _, part := range p.topic.Partitions {
+		for _, part := range p.Topic.Partitions {
 			if !slices.Equal(slices.Sorted(slices.Values(part.Replicas)), []int32{1, 2, 3}) {
 				t.Errorf("with the racks %v, a partition has the replicas %v", racks, part.Replicas)
 			}
@@ -80,17 +82,17 @@ func TestSuspectedBrokerGetsReplicasBeforeAMissingOne(t *testing.T) {
 func TestChosenReplicasOnUnavailableBrokers(t *testing.T) {
 	cl := testCluster(0, 1)
 	cl.unavailable, cl.suspected = []int32{2, 3}, []int32{3}
-	plans := planTopics(cl, []NewTopic{manual("a", "0:2,1"), manual("b", "0:2"), auto("c", 1, 5), manual("d", "0:2,3")})
-	if p := plans[3]; p.err != nil || p.topic.Partitions[0].Leader != 3 {
+	plans := planTopics(cl, []controller.NewTopic{manual("a", "0:2,1"), manual("b", "0:2"), auto("c", 1, 5), manual("d", "0:2,3")})
+	if p := plans[3]; p.Err != nil || p.Topic.Partitions[0].Leader != 3 {
 		t.Errorf("one replica is only suspected: %+v", p)
 	}
-	if p := plans[0]; p.err != nil || p.topic.Partitions[0].Leader != 1 {
+	if p := plans[0]; p.Err != nil || p.Topic.Partitions[0].Leader != 1 {
 		t.Errorf("one replica is available: %+v", p)
 	}
-	if err := plans[1].err; !errors.Is(err, kerr.InvalidReplicaAssignment) {
+	if err := plans[1].Err; !errors.Is(err, kerr.InvalidReplicaAssignment) {
 		t.Errorf("no replica is available: %v", err)
 	}
-	if err := plans[2].err; !errors.Is(err, kerr.InvalidReplicationFactor) {
+	if err := plans[2].Err; !errors.Is(err, kerr.InvalidReplicationFactor) {
 		t.Errorf("more replicas than brokers: %v", err)
 	}
 }

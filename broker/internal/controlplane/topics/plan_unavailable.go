@@ -1,4 +1,4 @@
-package controller
+package topics
 
 import (
 	"context"
@@ -6,21 +6,24 @@ import (
 	"slices"
 
 	"github.com/twmb/franz-go/pkg/kerr"
+
+	"gregor/broker/internal/core/controller"
+	"gregor/broker/internal/core/kafkaerr"
 )
 
 // readCluster reads the brokers that new replicas may go to, and their racks.
-func (c *Controller) readCluster(ctx context.Context) (*cluster, error) {
-	registered, err := c.Brokers(ctx)
+func (p *Planner) readCluster(ctx context.Context) (*planInput, error) {
+	registered, err := p.control.Brokers(ctx)
 	if err != nil {
 		return nil, err
 	}
-	cl := &cluster{racks: make(map[int32]string, len(registered)), conf: &c.conf}
-	if cl.cordoned, err = c.readCordoned(ctx, registered); err != nil {
+	cl := &planInput{racks: make(map[int32]string, len(registered)), conf: &p.conf}
+	if cl.cordoned, err = p.readCordoned(ctx, registered); err != nil {
 		return nil, err
 	}
 	var unavailable map[int32]string
-	if c.conf.Unavailable != nil {
-		if unavailable, err = c.conf.Unavailable(ctx, slices.Collect(maps.Keys(registered))); err != nil {
+	if p.conf.Unavailable != nil {
+		if unavailable, err = p.conf.Unavailable(ctx, slices.Collect(maps.Keys(registered))); err != nil {
 			return nil, err
 		}
 		maps.Copy(cl.racks, unavailable)
@@ -44,7 +47,7 @@ func (c *Controller) readCluster(ctx context.Context) (*cluster, error) {
 
 // spares returns the unavailable brokers that may get new replicas. Those that are registered come first, because they
 // may only be slow or recovering, while the others may be gone for good.
-func (cl *cluster) spares() []int32 {
+func (cl *planInput) spares() []int32 {
 	isSuspected := func(id int32) bool { return slices.Contains(cl.suspected, id) }
 	missing := slices.DeleteFunc(slices.Clone(cl.unavailable), isSuspected)
 	return slices.DeleteFunc(slices.Concat(cl.suspected, missing), cl.isCordoned)
@@ -77,20 +80,21 @@ func (r ring) filled(spares []int32, replication int) ring {
 
 // lead chooses the first leader and ISR of a new partition. Suspected brokers come last, but are not refused: they may
 // only be slow.
-func (cl *cluster) lead(p *Partition) {
-	if lead(p, cl.brokers); p.Leader < 0 {
-		lead(p, cl.suspected)
+func (cl *planInput) lead(p *controller.Partition) {
+	p.SetFirstLeader(cl.brokers)
+	if p.Leader < 0 {
+		p.SetFirstLeader(cl.suspected)
 	}
 }
 
 // checkChosen is checkReplicas, and also checks that the partition would have a leader and a place.
-func (cl *cluster) checkChosen(replicas []int32, width int) error {
+func (cl *planInput) checkChosen(replicas []int32, width int) error {
 	if err := cl.checkReplicas(replicas, width); err != nil {
 		return err
 	}
 	registered := func(id int32) bool { return slices.Contains(cl.brokers, id) || slices.Contains(cl.suspected, id) }
 	if !slices.ContainsFunc(replicas, registered) {
-		return refuse(kerr.InvalidReplicaAssignment, "All brokers specified in the manual partition assignment %v are "+
+		return kafkaerr.New(kerr.InvalidReplicaAssignment, "All brokers specified in the manual partition assignment %v are "+
 			"down. Include one of the brokers %v.", replicas, cl.brokers)
 	}
 	return cl.checkNotCordoned(replicas)

@@ -1,4 +1,4 @@
-package controller
+package topics
 
 import (
 	"errors"
@@ -9,18 +9,18 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kerr"
 
-	"gregor/internal/config/systemtopic"
+	"gregor/broker/internal/core/controller"
 )
 
-func auto(name string, partitions int32, replication int16) NewTopic {
-	return NewTopic{Name: name, Partitions: partitions, Replication: replication}
+func auto(name string, partitions int32, replication int16) controller.NewTopic {
+	return controller.NewTopic{Name: name, Partitions: partitions, Replication: replication}
 }
 
 // manual makes a topic with chosen replicas. Each is "partition:broker,broker".
-func manual(name string, assignment ...string) NewTopic {
+func manual(name string, assignment ...string) controller.NewTopic {
 	n := auto(name, -1, -1)
 	for _, s := range assignment {
-		var a Assignment
+		var a controller.Assignment
 		number, brokers, _ := strings.Cut(s, ":")
 		fmt.Sscan(number, &a.Partition)
 		for b := range strings.SplitSeq(brokers, ",") {
@@ -34,31 +34,31 @@ func manual(name string, assignment ...string) NewTopic {
 	return n
 }
 
-func testCluster(brokers ...int32) *cluster {
-	conf := &Config{Partitions: 4, Replication: 1, CheckConfig: func(own map[string]string) error {
+func testCluster(brokers ...int32) *planInput {
+	conf := &Placement{Partitions: 4, Replication: 1, CheckConfig: func(own map[string]string) error {
 		if _, ok := own["nope"]; ok {
 			return errors.New("Unknown topic config name: nope")
 		}
 		return nil
 	}}
-	return &cluster{topics: map[string]struct{}{"old": {}, "a.b": {}}, brokers: brokers, conf: conf}
+	return &planInput{topics: map[string]struct{}{"old": {}, "a.b": {}}, brokers: brokers, conf: conf}
 }
 
 // wantRefusal checks an error against Kafka's code and text.
 func wantRefusal(t *testing.T, err error, code *kerr.Error, message string) {
 	t.Helper()
-	var refused *Error
+	var refused *controller.Error
 	if !errors.As(err, &refused) || refused.Kafka != code || refused.Message != message || !errors.Is(err, code) {
 		t.Errorf("got %v, want %s: %q", err, code.Message, message)
 	}
 }
 
 func TestRefusals(t *testing.T) {
-	with := func(n NewTopic, f func(*NewTopic)) NewTopic { f(&n); return n }
-	bad := func(n *NewTopic) { n.Config = map[string]*string{"nope": new(string)} }
+	with := func(n controller.NewTopic, f func(*controller.NewTopic)) controller.NewTopic { f(&n); return n }
+	bad := func(n *controller.NewTopic) { n.Config = map[string]*string{"nope": new(string)} }
 	long := strings.Repeat("x", 250)
 	tests := []struct {
-		topic   NewTopic
+		topic   controller.NewTopic
 		code    *kerr.Error
 		message string
 	}{
@@ -82,11 +82,11 @@ func TestRefusals(t *testing.T) {
 		{auto("n", 10001, 1), kerr.PolicyViolation, "Excessively large number of partitions per request."},
 		{auto("n", 1<<31-1, 1), kerr.PolicyViolation, "Excessively large number of partitions per request."},
 		{with(auto("n", 0, 0), bad), kerr.InvalidConfig, "Unknown topic config name: nope"},
-		{with(auto("n", 1, 1), func(n *NewTopic) { n.Config = map[string]*string{"b": nil, "a": nil, "nope": new(string)} }),
+		{with(auto("n", 1, 1), func(n *controller.NewTopic) { n.Config = map[string]*string{"b": nil, "a": nil, "nope": new(string)} }),
 			kerr.InvalidConfig, "Null value not supported for topic configs: a,b"},
-		{with(manual("n", "0:1"), func(n *NewTopic) { n.Replication, n.Partitions = 1, 1 }), kerr.InvalidRequest,
+		{with(manual("n", "0:1"), func(n *controller.NewTopic) { n.Replication, n.Partitions = 1, 1 }), kerr.InvalidRequest,
 			"A manual partition assignment was specified, but replication factor was not set to -1."},
-		{with(manual("n", "0:1"), func(n *NewTopic) { n.Partitions = 1 }), kerr.InvalidRequest,
+		{with(manual("n", "0:1"), func(n *controller.NewTopic) { n.Partitions = 1 }), kerr.InvalidRequest,
 			"A manual partition assignment was specified, but numPartitions was not set to -1."},
 		{manual("n", "0:3"), kerr.InvalidReplicaAssignment, "The manual partition assignment includes broker 3, but no such broker is registered. Start it, or choose among the live brokers [1 2]."},
 		{manual("n", "0:1,1"), kerr.InvalidReplicaAssignment, "The manual partition assignment includes the broker 1 more than once. Put each replica on a different broker."},
@@ -98,30 +98,30 @@ func TestRefusals(t *testing.T) {
 			"The manual partition assignment includes a partition with 2 replica(s), but this is not consistent with previous partitions, which have 1 replica(s). Give all partitions the same number."},
 	}
 	for _, tt := range tests {
-		plans := planTopics(testCluster(1, 2), []NewTopic{tt.topic, auto("fine", 1, 1)})
-		if tt.topic.Partitions != 10001 && plans[1].err != nil {
-			t.Errorf("%q: the other topic of the request failed: %v", tt.topic.Name, plans[1].err)
+		plans := planTopics(testCluster(1, 2), []controller.NewTopic{tt.topic, auto("fine", 1, 1)})
+		if tt.topic.Partitions != 10001 && plans[1].Err != nil {
+			t.Errorf("%q: the other topic of the request failed: %v", tt.topic.Name, plans[1].Err)
 		}
-		wantRefusal(t, plans[0].err, tt.code, tt.message)
+		wantRefusal(t, plans[0].Err, tt.code, tt.message)
 	}
 }
 
 func TestPlanOfOneRequest(t *testing.T) {
-	plans := planTopics(testCluster(1), []NewTopic{
+	plans := planTopics(testCluster(1), []controller.NewTopic{
 		auto("one", -1, -1), manual("two", "1:1", "0:1"), auto("x.y", 1, 1), auto("x_y", 1, 1), auto("__consumer_offsets", 50, 3),
 	})
-	wantRefusal(t, plans[3].err, kerr.InvalidTopicException, "Topic 'x_y' collides with existing topic: x.y")
+	wantRefusal(t, plans[3].Err, kerr.InvalidTopicException, "Topic 'x_y' collides with existing topic: x.y")
 	sizes := []int{4, 2, 1, 0, 50}
 	ids := map[[16]byte]bool{}
 	for i, p := range plans {
 		if i == 3 {
 			continue
 		}
-		if p.err != nil || len(p.topic.Partitions) != sizes[i] || p.topic.Config == nil {
-			t.Fatalf("plan %d: %+v, %v", i, p.topic, p.err)
+		if p.Err != nil || len(p.Topic.Partitions) != sizes[i] || p.Topic.Config == nil {
+			t.Fatalf("plan %d: %+v, %v", i, p.Topic, p.Err)
 		}
-		ids[p.topic.ID] = true
-		for n, part := range p.topic.Partitions {
+		ids[p.Topic.ID] = true
+		for n, part := range p.Topic.Partitions {
 			if part.Leader != 1 || part.LeaderEpoch != 0 || !slices.Equal(part.Replicas, []int32{1}) || !slices.Equal(part.ISR, []int32{1}) {
 				t.Errorf("plan %d partition %d: %+v", i, n, part)
 			}
@@ -136,33 +136,21 @@ func TestDefaultReplicationIsAtMostTheBrokers(t *testing.T) {
 	for brokers, want := range map[int]int{1: 1, 2: 2, 3: 3, 4: 3} {
 		cl := testCluster([]int32{1, 2, 3, 4}[:brokers]...)
 		cl.conf.Replication = 3
-		p := planTopics(cl, []NewTopic{auto("n", 1, -1)})[0]
-		if p.err != nil || len(p.topic.Partitions[0].Replicas) != want {
-			t.Errorf("%d brokers: %+v, %v; want %d replicas", brokers, p.topic.Partitions, p.err, want)
+		p := planTopics(cl, []controller.NewTopic{auto("n", 1, -1)})[0]
+		if p.Err != nil || len(p.Topic.Partitions[0].Replicas) != want {
+			t.Errorf("%d brokers: %+v, %v; want %d replicas", brokers, p.Topic.Partitions, p.Err, want)
 		}
 	}
 }
 
 func TestRequestWithTooManyPartitionsMakesNothing(t *testing.T) {
-	for i, p := range planTopics(testCluster(1), []NewTopic{auto("a", 5000, 1), auto("b", 6000, 1)}) {
-		if !errors.Is(p.err, kerr.PolicyViolation) {
-			t.Errorf("topic %d: %v", i, p.err)
+	for i, p := range planTopics(testCluster(1), []controller.NewTopic{auto("a", 5000, 1), auto("b", 6000, 1)}) {
+		if !errors.Is(p.Err, kerr.PolicyViolation) {
+			t.Errorf("topic %d: %v", i, p.Err)
 		}
 	}
-	if p := planTopics(testCluster(1), []NewTopic{auto("a", 5000, 1), auto("b", 5000, 1)}); p[0].err != nil || p[1].err != nil {
-		t.Errorf("10000 partitions: %v, %v", p[0].err, p[1].err)
-	}
-}
-
-func TestLeaderIsTheFirstLiveReplica(t *testing.T) {
-	p := Partition{Replicas: []int32{3, 1, 2}}
-	lead(&p, []int32{1, 2})
-	if p.Leader != 1 || !slices.Equal(p.ISR, []int32{1, 2}) {
-		t.Errorf("%+v", p)
-	}
-	lead(&p, nil)
-	if p.Leader != -1 || p.ISR == nil || len(p.ISR) != 0 {
-		t.Errorf("without brokers: %+v", p)
+	if p := planTopics(testCluster(1), []controller.NewTopic{auto("a", 5000, 1), auto("b", 5000, 1)}); p[0].Err != nil || p[1].Err != nil {
+		t.Errorf("10000 partitions: %v, %v", p[0].Err, p[1].Err)
 	}
 }
 
@@ -200,41 +188,15 @@ func TestAssign(t *testing.T) {
 	}
 }
 
-func TestIDs(t *testing.T) {
-	seen := map[[16]byte]bool{}
-	for range 1000 {
-		id := NewID()
-		s := FormatID(id)
-		back, err := ParseID(s)
-		if err != nil || back != id || len(s) != 22 || s[0] == '-' || seen[id] || id[6]>>4 != 4 || id[8]>>6 != 2 {
-			t.Fatalf("id %x is %q and parses to %x, %v", id, s, back, err)
-		}
-		seen[id] = true
-	}
-	for _, s := range []string{"", "short", strings.Repeat("A", 23), strings.Repeat("!", 22)} {
-		if _, err := ParseID(s); err == nil {
-			t.Errorf("%q is taken for an id", s)
-		}
-	}
-}
-
-func TestIsInternal(t *testing.T) {
-	for name, want := range map[string]bool{"__consumer_offsets": true, "__transaction_state": true, "__share_group_state": true, "__x": false, "a": false} {
-		if systemtopic.IsInternal(name) != want {
-			t.Errorf("%s internal: %v", name, !want)
-		}
-	}
-}
-
 func TestHugeRequestIsNotPlanned(t *testing.T) {
-	var topics []NewTopic
+	var topics []controller.NewTopic
 	for i := range 100000 {
 		topics = append(topics, auto(fmt.Sprint("t", i), 10000, 1))
 	}
 	used := testing.AllocsPerRun(1, func() {
 		for i, p := range planTopics(testCluster(1), topics) {
-			if !errors.Is(p.err, kerr.PolicyViolation) {
-				t.Fatalf("topic %d: %v", i, p.err)
+			if !errors.Is(p.Err, kerr.PolicyViolation) {
+				t.Fatalf("topic %d: %v", i, p.Err)
 			}
 		}
 	})
@@ -246,13 +208,13 @@ func TestHugeRequestIsNotPlanned(t *testing.T) {
 // TestMaxReplication: more replicas are refused, and are not the default of Kafka's own topics.
 func TestMaxReplication(t *testing.T) {
 	cl := testCluster(1, 2, 3)
-	cl.conf.MaxReplication, cl.conf.Replication = 1, 3
-	for _, n := range []NewTopic{auto("a", 1, -1), auto("__consumer_offsets", 1, 3)} {
-		if p := planTopics(cl, []NewTopic{n})[0]; p.err != nil || len(p.topic.Partitions[0].Replicas) != 1 {
+	cl.conf.maxReplication, cl.conf.Replication = 1, 3
+	for _, n := range []controller.NewTopic{auto("a", 1, -1), auto("__consumer_offsets", 1, 3)} {
+		if p := planTopics(cl, []controller.NewTopic{n})[0]; p.Err != nil || len(p.Topic.Partitions[0].Replicas) != 1 {
 			t.Errorf("%s: %+v", n.Name, p)
 		}
 	}
 	const text = "Partitions with 2 replicas cannot be created: this controller allows at most 1."
-	wantRefusal(t, planTopics(cl, []NewTopic{auto("b", 1, 2)})[0].err, kerr.InvalidReplicationFactor, text)
-	wantRefusal(t, planTopics(cl, []NewTopic{manual("c", "0:1,2")})[0].err, kerr.InvalidReplicaAssignment, text)
+	wantRefusal(t, planTopics(cl, []controller.NewTopic{auto("b", 1, 2)})[0].Err, kerr.InvalidReplicationFactor, text)
+	wantRefusal(t, planTopics(cl, []controller.NewTopic{manual("c", "0:1,2")})[0].Err, kerr.InvalidReplicaAssignment, text)
 }
