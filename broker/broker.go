@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"gregor/broker/internal/core/testhook"
+	"gregor/broker/internal/quorum"
 	"gregor/internal/config"
 	"gregor/log/vfs"
 	"gregor/wire"
@@ -37,6 +38,12 @@ type Config struct {
 	TestHook testhook.Hook
 }
 
+// These steps of Config.Progress end by themselves. The other steps of a start may wait for another machine.
+const (
+	StepRecovering = quorum.StepRecovering
+	StepRestoring  = "restoring from the remote store"
+)
+
 // Broker is one Kafka broker.
 type Broker struct {
 	// The interface hides the parts from the compiler. Otherwise, every package that names Broker would compile the
@@ -45,6 +52,7 @@ type Broker struct {
 		Start(ctx context.Context) error
 		Shutdown(ctx context.Context) error
 		Done() <-chan struct{}
+		NotReady() string
 		Reload(ctx context.Context, layers ...config.Layer) (Reloaded, error)
 		Handle(ctx context.Context, req *wire.Request) wire.Reply
 		Addr() string
@@ -89,6 +97,10 @@ func (b *Broker) Shutdown(ctx context.Context) error { return b.instance.Shutdow
 
 // Done is closed when the broker has stopped. A node stops by itself if it is removed from its cluster.
 func (b *Broker) Done() <-chan struct{} { return b.instance.Done() }
+
+// NotReady says why a broker that is starting or running should get no clients. It is empty if the broker is ready.
+// This is the check of /health/ready, which needs no listener here.
+func (b *Broker) NotReady() string { return b.instance.NotReady() }
 
 // Reload replaces the static settings of a running broker with layers, the strongest first as in Config.Layers, and
 // applies those that can change without a restart. Dynamic settings, made through the Kafka protocol, still override

@@ -41,17 +41,16 @@
 // stops the coordinators. It then syncs the logs, writes the checkpoints and the clean shutdown marker, and closes the
 // metadata. No goroutine of the broker outlives it.
 //
-// # Packages for embedding
+// # What is promised
 //
-// A program that embeds a broker needs only this package. A few others have types that appear in its API:
+// The Go API of gregor is this package with the types that its signatures need, and these three:
 //
-//   - [gregor/internal/config] reads server.properties, and has the layers that [Config] and [Broker.Reload] take.
-//   - [gregor/log/vfs] is the file system of the logs, and [gregor/log/vfs/faultfs] one that fails on demand.
-//   - [gregor/broker/internal/offline/adopt], [gregor/internal/meta] and [gregor/broker/internal/storage/metamove] describe the data of stopped brokers.
+//   - [gregor/broker/config] reads server.properties, and has the layers that [Config] and [Broker.Reload] take.
+//   - [gregor/log/vfs] is the file system of the logs.
+//   - [gregor/log/vfs/faultfs] is one that fails on demand.
 //
-// The other packages below this one are parts of the broker, such as the state machines of groups and transactions.
-// Their APIs are kept compatible, but embedding does not need them. Nor does it need [ClientTLS] and [FindArchives],
-// which exist for the gregor command, or [ParseJAAS], which only remains for programs that call it.
+// A program that uses only these keeps working from release to release. If a name has to go, CHANGELOG.md says what
+// takes its place. Other packages that can be imported, such as gregor/wire and gregor/log, may change at any time.
 //
 // # Reading the source
 //

@@ -14,7 +14,7 @@ import (
 type Import struct {
 	// Dirs are Kafka's log.dirs, the first of which gets the metadata.
 	Dirs []string
-	// Configs has the topics' configurations, nil for none: see adopt.ReadConfigs.
+	// Configs has the topics' configurations, as gregor data import --configs takes them; nil for none.
 	Configs io.Reader
 	// Settings is Kafka's static broker configuration, nil if it is not known. Topics inherit their retention from it.
 	Settings []config.Layer

@@ -5,6 +5,7 @@ import (
 	"context"
 	"log/slog"
 	"slices"
+	"sync/atomic"
 	"time"
 
 	"gregor/broker/internal/controlplane/clustertime"
@@ -30,7 +31,6 @@ import (
 	"gregor/broker/internal/storage/temporary"
 	"gregor/internal/config"
 	"gregor/internal/limits/quota"
-	"gregor/internal/problem/readiness"
 	"gregor/log/vfs"
 	"gregor/wire"
 )
@@ -70,7 +70,8 @@ type instance struct {
 	server *wire.Server
 	quorum *quorum.Node // nil unless gregor.cluster is set
 	http   console.Set
-	probe  *readiness.Probe
+	// notReady is the check of a broker that has started, or says why it has failed. It is nil before.
+	notReady atomic.Pointer[func() string]
 }
 
 func newInstance(c Config) (*instance, error) {

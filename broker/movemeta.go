@@ -21,23 +21,29 @@ func (m *MetadataTools) tools() offline.Tools {
 	return offline.Tools{Layers: m.Layers, Logger: m.Logger}
 }
 
+// Plan is what a move of the metadata copies.
+type Plan = metamove.Plan
+
 // Moved says what a move did, or would do.
 type Moved struct {
-	*metamove.Plan
+	*Plan
 	From, To string
 	// Next says what is left to do after a move to or from the built-in quorum, and is empty after others. Plan.Done
 	// then means only that this run had nothing to copy.
 	Next string
-	// NotInKafka has the lines of adopt.NotInKafka after a move to ZooKeeper, where Kafka can replace the brokers.
+	// NotInKafka lists what Kafka would not get, after a move to ZooKeeper, where Kafka can replace the brokers.
 	NotInKafka string
 }
 
 // ErrRunning reports that brokers use the metadata.
 var ErrRunning = offline.ErrRunning
 
+// MetadataTree is the metadata of a cluster, as nodes in the schema that Kafka has in ZooKeeper.
+type MetadataTree = meta.Tree
+
 // View calls do with the tree that a broker with these settings would use: ZooKeeper's if zookeeper.connect is set, or
 // else the one in the data directory, whose broker must be stopped.
-func (m *MetadataTools) View(ctx context.Context, do func(meta.Tree) error) error {
+func (m *MetadataTools) View(ctx context.Context, do func(MetadataTree) error) error {
 	return m.tools().View(ctx, do)
 }
 

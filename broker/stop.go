@@ -106,7 +106,7 @@ func (b *instance) stopWithQuorum() {
 func (b *instance) halt(cause error) {
 	b.logger.Error("this node serves nothing, because its copy of the metadata has failed; "+
 		"repair the cause and restart it, or start it on an empty directory", "dir", b.DataDir(), "error", cause)
-	b.probe.Fail(cause.Error())
+	b.notReady.Store(new(func() string { return "failed: " + cause.Error() }))
 	if b.monitor != nil {
 		b.monitor.Fail(cause.Error())
 	}

@@ -16,7 +16,6 @@ import (
 	"gregor/broker/internal/records/unfinished"
 	"gregor/broker/internal/security/credentialapi"
 	"gregor/broker/internal/tiered/remotelog"
-	"gregor/internal/problem/readiness"
 )
 
 // inspectionParts holds what the console and the commands get their answers from.
@@ -50,11 +49,17 @@ func (b *instance) monitorConfig() monitoring.Config {
 
 // openMonitor binds the listener for metrics and health checks, if there is one.
 func (b *instance) openMonitor(ctx context.Context, _ *services) error {
-	b.probe = readiness.From(ctx)
 	if b.monitor == nil {
 		return nil
 	}
 	return b.monitor.Listen(ctx, b.listeners.Hosts())
+}
+
+func (b *instance) NotReady() string {
+	if check := b.notReady.Load(); check != nil {
+		return (*check)()
+	}
+	return "the broker is starting; its log says what it waits for"
 }
 
 // countsTraffic reports whether anything reads the traffic counters of topics.
@@ -180,7 +185,7 @@ func (b *instance) openHTTP(s *services) error {
 
 // attachMonitor gives the metrics their sources, and reports the broker as started.
 func (b *instance) attachMonitor(s *services) {
-	b.probe.Attach(monitoring.NotReady(b.healthSources(s)))
+	b.notReady.CompareAndSwap(nil, new(monitoring.NotReady(b.healthSources(s)))) // unless the broker has failed already
 	if b.monitor != nil {
 		b.monitor.Attach(b.metricSources(s))
 	}

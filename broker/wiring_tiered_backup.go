@@ -10,7 +10,6 @@ import (
 	"gregor/broker/internal/backup/restore"
 	"gregor/broker/internal/tiered/objectstore"
 	"gregor/internal/config"
-	"gregor/internal/problem/readiness"
 	"gregor/log/logdir"
 )
 
@@ -79,7 +78,7 @@ func (b *instance) restoreIfEmpty(ctx context.Context, bucket objectstore.Store)
 	c := restore.Config{Settings: b.conf, Logger: b.logger, Out: &report}
 	c.Force, c.Waiting = mode == "force", b.reportWaitForBucket
 	c.Confirm = func() error {
-		b.reportProgress(readiness.Restoring)
+		b.reportProgress(StepRestoring)
 		b.logger.Warn("the data directory is empty, and is restored from the bucket", "report", report.String())
 		return nil
 	}

@@ -5,7 +5,6 @@
 //	problem                the catalogue of what can be wrong, and the verdict on health
 //	problem/advice         makes the commands that messages offer to paste into a shell
 //	problem/paste          marks the lines of a message that the reader is to copy into a file
-//	problem/readiness      lets gregor serve follow the start of its own broker
 //	protocol               the private requests and tagged fields
 //	protocol/mirrorapi     the questions that manage mirror links
 //	protocol/registryapi   carries the requests of the schema registry over a Kafka connection

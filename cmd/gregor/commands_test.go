@@ -3,7 +3,6 @@ package main
 import (
 	"maps"
 	"os"
-	"path/filepath"
 	"regexp"
 	"slices"
 	"strings"
@@ -28,18 +27,13 @@ func TestTheHelpListsAtMostTwentyCommands(t *testing.T) {
 
 // Package compat/product/promises compares the flags of these commands with the released ones.
 func TestEveryReleasedSpellingRunsWithoutAWarning(t *testing.T) {
-	files, err := filepath.Glob("../../testdata/api/*/commands.txt")
-	if len(files) == 0 {
-		t.Fatal("no released commands: ", err)
+	text, err := os.ReadFile("../../testdata/api/commands.txt")
+	clitest.Check(t, err)
+	commands := regexp.MustCompile(`(?m)^gregor( [a-z][a-z-]*)+$`).FindAllString(string(text), -1)
+	if len(commands) == 0 {
+		t.Fatal("no released commands")
 	}
-	var commands []string
-	for _, file := range files {
-		text, err := os.ReadFile(file)
-		clitest.Check(t, err)
-		commands = append(commands, regexp.MustCompile(`(?m)^gregor( [a-z][a-z-]*)+$`).FindAllString(string(text), -1)...)
-	}
-	slices.Sort(commands)
-	for _, command := range shorttest.Sample(slices.Compact(commands)) {
+	for _, command := range shorttest.Sample(commands) {
 		words := strings.Fields(command)[1:]
 		root := rootCommand(streams{})
 		root.InitDefaultHelpCmd()

@@ -9,8 +9,6 @@ import (
 	"net"
 	"os"
 	"path/filepath"
-	"slices"
-	"strings"
 	"time"
 
 	"github.com/spf13/cobra"
@@ -19,7 +17,6 @@ import (
 	"gregor/cmd/gregor/internal/serve"
 	"gregor/cmd/gregor/internal/serve/kafkaenv"
 	"gregor/internal/config"
-	"gregor/internal/problem/readiness"
 )
 
 // containerHealthCommand is the HEALTHCHECK of the Dockerfile.
@@ -63,14 +60,6 @@ func containerZoneCommand(s streams) *cobra.Command {
 		},
 	}
 }
-
-// probedNode attaches the broker to a probe when it starts.
-type probedNode struct {
-	node
-	probe *readiness.Probe
-}
-
-func (n probedNode) Start(ctx context.Context) error { return n.node.Start(n.probe.Context(ctx)) }
 
 // fileLayer reads the file of --config, or else the one that is mounted for one of Kafka's images. container is nil
 // outside the image.
@@ -136,9 +125,7 @@ func lacksProtection(layers []config.Layer, dir string) bool {
 	}
 	other := config.Layer{Origin: "the image", Values: map[string]string{"log.dirs": dir}}
 	tools := broker.MetadataTools{Layers: append([]config.Layer{other}, layers...)}
-	return slices.ContainsFunc(tools.CheckSecurity(context.Background()).Errors, func(text string) bool {
-		return strings.HasPrefix(text, readiness.LacksProtection)
-	})
+	return tools.CheckSecurity(context.Background()).LacksProtection
 }
 
 func logDirsOf(layers []config.Layer) string {

@@ -15,7 +15,6 @@ import (
 	"gregor/cmd/gregor/internal/serve"
 	"gregor/internal/config"
 	"gregor/internal/problem/advice"
-	"gregor/internal/problem/readiness"
 )
 
 // reloader reloads the settings of the broker in this process, for SIGHUP and for `gregor config reload`.
@@ -25,7 +24,6 @@ type reloader struct {
 	logger  *slog.Logger
 	advice  *suggestions
 	started chan struct{} // closed once the broker runs
-	probe   readiness.Probe
 
 	mu      sync.Mutex        // held for a whole reload, so that an older file never replaces a newer one
 	current map[string]string // the settings in force, as the user wrote them
@@ -40,7 +38,7 @@ func (r *reloader) listen() (stop func()) {
 		case <-ctx.Done():
 			return serve.ReloadResult{}, errors.New("the broker has stopped; its log says why")
 		}
-	}, r.probe.NotReady)
+	}, r.broker.NotReady)
 	if err != nil {
 		if runtime.GOOS != "windows" { // it has neither, and the command says so
 			r.logger.Warn("gregor config reload will not be able to report results; SIGHUP still works", "error", err)

@@ -138,7 +138,7 @@ func runServe(o *options, s streams) error {
 		current: config.Merge(layers...),
 	}
 	stopReloads := reloads.listen()
-	stopped, err := start(probedNode{b, &reloads.probe}, signals)
+	stopped, err := start(b, signals)
 	if status.endStart(); stopped || err != nil {
 		stopReloads()
 		return classifyStart(err, layers, logger)

@@ -13,10 +13,10 @@ import (
 
 	"github.com/coreos/go-systemd/v22/daemon"
 
+	"gregor/broker"
 	"gregor/cmd/gregor/internal/serve"
 	"gregor/internal/config"
 	"gregor/internal/files/ownership"
-	"gregor/internal/problem/readiness"
 )
 
 const (
@@ -48,7 +48,7 @@ func (s *systemdStatus) show(step string) {
 	s.shown = true
 	switch {
 	case s.started:
-	case step == readiness.Recovering, step == readiness.Restoring: // these end by themselves
+	case step == broker.StepRecovering, step == broker.StepRestoring: // these end by themselves
 		s.stopWaiting()
 	case s.waiting == nil:
 		s.waiting = time.AfterFunc(peerPatience, func() { s.notify(daemon.SdNotifyReady) })

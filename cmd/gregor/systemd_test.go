@@ -9,8 +9,8 @@ import (
 	"testing"
 	"time"
 
+	"gregor/broker"
 	"gregor/cmd/gregor/internal/serve"
-	"gregor/internal/problem/readiness"
 )
 
 func TestOnlyAWrongSettingFailsTheUnit(t *testing.T) {
@@ -80,7 +80,7 @@ func TestOnlyAWaitForOthersReportsAnEarlyStart(t *testing.T) {
 	status.waiting.Reset(0)
 	for <-states != "READY=1" {
 	}
-	if status.show(readiness.Recovering); status.waiting != nil {
+	if status.show(broker.StepRecovering); status.waiting != nil {
 		t.Error("a recovery would be reported as a finished start")
 	}
 	status.endStart()

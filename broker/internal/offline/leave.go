@@ -8,6 +8,7 @@ import (
 	"gregor/broker/internal/offline/adopt"
 	"gregor/broker/internal/storage/metadatadir"
 	"gregor/internal/meta"
+	"gregor/log/logdir"
 	"gregor/log/vfs"
 )
 
@@ -28,7 +29,7 @@ func Leave(ctx context.Context, fsys vfs.FS, dirs []string, kafka string, do fun
 		return err
 	}
 	file := location.File()
-	release, err := adopt.Lock(adopt.Options{FS: fsys, Dirs: dirs})
+	release, err := metadatadir.Lock(fsys, dirs, logdir.Lock)
 	if err != nil {
 		return err
 	}

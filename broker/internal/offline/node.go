@@ -6,12 +6,12 @@ import (
 	"errors"
 	"fmt"
 
-	"gregor/broker/internal/offline/adopt"
 	"gregor/broker/internal/quorum/export"
 	"gregor/broker/internal/quorum/store"
 	"gregor/broker/internal/storage/metadatadir"
 	"gregor/internal/config"
 	"gregor/internal/meta"
+	"gregor/log/logdir"
 	"gregor/log/vfs"
 )
 
@@ -31,7 +31,7 @@ func findNode(conf *config.Server) (*node, error) {
 }
 
 func lock(dirs []string) (release func(), err error) {
-	return adopt.Lock(adopt.Options{FS: vfs.OS(), Dirs: metadatadir.Existing(vfs.OS(), dirs)})
+	return metadatadir.Lock(vfs.OS(), metadatadir.Existing(vfs.OS(), dirs), logdir.Lock)
 }
 
 // read locks the directories and calls do with the node's log.

@@ -7,11 +7,11 @@ import (
 	"strings"
 
 	"gregor/broker/internal/backup/restore"
-	"gregor/broker/internal/offline/adopt"
 	"gregor/broker/internal/offline/unblock"
 	"gregor/broker/internal/quorum/recovery"
 	"gregor/broker/internal/quorum/store"
 	"gregor/broker/internal/storage/metadatadir"
+	"gregor/log/logdir"
 	"gregor/log/vfs"
 )
 
@@ -32,7 +32,7 @@ func (t Tools) Recover(ctx context.Context, out io.Writer, confirm func() error)
 			"cluster that still has its data, with that node's --data-dir or --config",
 			strings.Join(dirs, ","), store.DirName)
 	}
-	release, err := adopt.Lock(adopt.Options{FS: fsys, Dirs: metadatadir.Existing(fsys, dirs)})
+	release, err := metadatadir.Lock(fsys, metadatadir.Existing(fsys, dirs), logdir.Lock)
 	if err != nil {
 		return err
 	}

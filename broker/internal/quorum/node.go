@@ -18,9 +18,11 @@ import (
 	"gregor/broker/internal/quorum/rpc"
 	"gregor/internal/config"
 	"gregor/internal/meta"
-	"gregor/internal/problem/readiness"
 	"gregor/wire"
 )
+
+// StepRecovering is reported as progress when the node has joined its quorum.
+const StepRecovering = "recovering logs"
 
 // Config has what a Node uses. All fields are required, except Gate.Mux, which the Node sets.
 type Config struct {
@@ -134,7 +136,7 @@ func (n *Node) Start(ctx context.Context, server *wire.Server) (err error) {
 		n.stop = stop
 		n.running.Go(func() { n.resignWhileExpired(life) })
 	}
-	n.config.Progress(readiness.Recovering)
+	n.config.Progress(StepRecovering)
 	return n.gate.SeedLogin(ctx, n.Node)
 }
 

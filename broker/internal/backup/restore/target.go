@@ -15,7 +15,6 @@ import (
 	"gregor/broker/internal/backup"
 	"gregor/broker/internal/core/controller"
 	"gregor/broker/internal/core/metatree"
-	"gregor/broker/internal/offline/adopt"
 	"gregor/broker/internal/quorum/store"
 	"gregor/broker/internal/storage/metadatadir"
 	"gregor/broker/internal/storage/metamove"
@@ -46,7 +45,7 @@ type contents struct {
 func checkTarget(ctx context.Context, conf *config.Server) (found contents, err error) {
 	fsys := vfs.OS()
 	dirs := metadatadir.Existing(fsys, metadatadir.SearchPath(conf))
-	release, err := adopt.Lock(adopt.Options{FS: fsys, Dirs: dirs})
+	release, err := metadatadir.Lock(fsys, dirs, logdir.Lock)
 	if err != nil {
 		return found, err
 	}

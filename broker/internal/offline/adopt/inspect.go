@@ -4,7 +4,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"io"
 	"io/fs"
 	"slices"
 	"strings"
@@ -15,7 +14,6 @@ import (
 	"gregor/internal/config"
 	"gregor/internal/meta/kraft"
 	"gregor/log/logdir"
-	"gregor/log/vfs"
 )
 
 // inspection is Inspect at work.
@@ -48,7 +46,7 @@ func Empty(o Options) (bool, error) { return metadatadir.Empty(o.FS, o.Dirs) }
 func Inspect(ctx context.Context, o Options) (*Plan, error) {
 	in := &inspection{Options: o, ctx: ctx, plan: &Plan{NodeID: -1}, found: map[string]map[int32]place{}, maxID: -1}
 	if !o.Locked {
-		release, err := lock(o, logdir.LockForLook)
+		release, err := metadatadir.Lock(o.FS, o.Dirs, logdir.LockForLook)
 		if err != nil {
 			return nil, err
 		}
@@ -66,31 +64,6 @@ func Inspect(ctx context.Context, o Options) (*Plan, error) {
 		}
 	}
 	return in.plan, nil
-}
-
-// Lock takes the locks of the directories, which must exist, so that no broker changes them.
-func Lock(o Options) (release func(), err error) { return lock(o, logdir.Lock) }
-
-func lock(o Options, take func(vfs.FS, string) (io.Closer, error)) (release func(), err error) {
-	var locks []io.Closer
-	release = func() {
-		for _, l := range locks {
-			_ = l.Close() // nothing was written through it
-		}
-	}
-	for _, dir := range o.Dirs {
-		if info, err := o.FS.Stat(dir); err != nil || !info.IsDir() {
-			release()
-			return nil, errors.Join(fmt.Errorf("%s is not a directory; name the log.dirs of a stopped Kafka", dir), err)
-		}
-		lock, err := take(o.FS, dir)
-		if err != nil {
-			release()
-			return nil, err
-		}
-		locks = append(locks, lock)
-	}
-	return release, nil
 }
 
 // lookAtDirs reads who the directories belong to and finds the partitions.

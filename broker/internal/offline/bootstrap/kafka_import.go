@@ -73,7 +73,7 @@ func ImportKafka(ctx context.Context, i Import) (*adopt.Plan, error) {
 	if err := plan.Err(); err != nil || i.DryRun {
 		return plan, err
 	}
-	release, err := adopt.Lock(o)
+	release, err := metadatadir.Lock(o.FS, o.Dirs, logdir.Lock)
 	if err != nil {
 		return plan, err
 	}

@@ -39,7 +39,9 @@ func (c *checker) checkProtection(ctx context.Context, tree meta.Tree) error {
 		}
 		remembered = remembered.AfterRunWith(told)
 	}
-	c.fail(remembered.Check(conf))
+	refusal := remembered.Check(conf)
+	c.fail(refusal)
+	c.LacksProtection = refusal != nil
 	for _, gap := range remembered.Gaps(conf) {
 		if gap.Meant && gap.Opens() {
 			c.warnf("these settings open secured data: they give up %s", gap.What())

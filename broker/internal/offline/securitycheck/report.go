@@ -20,6 +20,8 @@ type Report struct {
 	Errors   []string `json:"errors"`
 	Warnings []string `json:"warnings"`
 	Notes    []string `json:"notes"`
+	// LacksProtection says that one of the errors is about secured data that these settings would open.
+	LacksProtection bool `json:"-"`
 }
 
 // Listener describes a Kafka listener or the metrics listener.

@@ -14,10 +14,10 @@ import (
 	"gregor/broker/internal/core/decision"
 	"gregor/broker/internal/core/relay"
 	"gregor/broker/internal/integrity/setaside"
-	"gregor/broker/internal/offline/adopt"
 	"gregor/broker/internal/storage/metadatadir"
 	"gregor/internal/config"
 	"gregor/internal/protocol"
+	"gregor/log/logdir"
 	"gregor/log/vfs"
 )
 
@@ -37,7 +37,7 @@ func Open(conf *config.Server) (*Node, error) {
 		return nil, fmt.Errorf("%s does not exist; name the node's log.dirs", strings.Join(n.dirs, ","))
 	}
 	var err error
-	if n.release, err = adopt.Lock(adopt.Options{FS: n.fs, Dirs: existing}); err != nil {
+	if n.release, err = metadatadir.Lock(n.fs, existing, logdir.Lock); err != nil {
 		return nil, err
 	}
 	return n, nil

@@ -8,7 +8,6 @@ import (
 
 	"gregor/internal/config"
 	"gregor/internal/problem/paste"
-	"gregor/internal/problem/readiness"
 )
 
 // Refusal is the error for settings that admit more without anybody's decision.
@@ -73,8 +72,8 @@ func (s State) refusal(conf *config.Server, gaps []Gap) Refusal {
 	case hasFile(conf):
 		advice = "add these lines at the end of the file:" + paste.Lines(lines)
 	}
-	return Refusal(fmt.Sprintf(readiness.LacksProtection+" %s; probably %s; correct that, or to open "+
-		"the data, %s", and(lacking), slip, advice))
+	return Refusal(fmt.Sprintf("the data is secured, but these settings lack %s; probably %s; correct that, or to "+
+		"open the data, %s", and(lacking), slip, advice))
 }
 
 // decidingLine returns a line that says what the settings come to without the lost one. It reports whether adding that
