@@ -1,12 +1,8 @@
 # `make help` lists the targets.
 .PHONY: run cluster help build test test-all check policy unit unit-short simulation e2e race race-core race-sample
-.PHONY: test-build test-report race-build generate cross apidiff apidiff-record fuzz stress clean
+.PHONY: test-build test-report race-build generate cross fuzz stress clean
 
 STATICCHECK = honnef.co/go/tools/cmd/staticcheck@v0.8.2
-APIDIFF = golang.org/x/exp/cmd/apidiff@v0.0.0-20261121134650-e1094eeca1b5
-# The modules that have importable packages. A module's directory is its path without the leading "gregor".
-API_MODULES = gregor gregor/compat gregor/compat/bench
-API_RELEASES = 4f2363c 739ad72 1bcb46a5 2426d46f 6ffadfe5 ff6d3a52 27079c98
 # The packages of compat that need nothing but Go.
 E2E = faults/crash product/manual product/openapi
 FUZZTIME ?= 10s
@@ -30,8 +26,8 @@ export CGO_ENABLED ?= $(if $(filter 1 -race,$(GREGOR_RACE) $(ARGS)),1,0)
 race race-sample race-build bench-test: export CGO_ENABLED = 1
 # The compiler, the analyzers and the tests spend much of their time collecting garbage.
 test generate policy unit unit-short simulation race race-sample: export GOGC = 400
-build check test-build race-build compat-check cross apidiff: export GOGC = 400
-build check test-build race-build compat-check cross apidiff: export GOMEMLIMIT = 2GiB
+build check test-build race-build compat-check cross: export GOGC = 400
+build check test-build race-build compat-check cross: export GOMEMLIMIT = 2GiB
 
 # The unit tests keep their files in memory if there are 2 GiB of room, so that syncs cost nothing. Tests of durability
 # use crashfs, or are in compat. An empty value selects the usual temporary directory.
@@ -172,28 +168,6 @@ race-build:
 # Nobody runs this binary, so the compiler need not optimize it.
 cross: ## Check that gregor builds for macOS
 	GOOS=darwin GOARCH=arm64 go build '-gcflags=all=-dwarf=false -N -l' -o /dev/null ./cmd/gregor
-
-# Compares the Go API with each release in testdata/api. apidiff exits with 0 whatever it finds, so its output decides.
-# The records list packages that have since moved or gone. These exported nothing: they held only tests, or a command.
-API_EMPTY = gregor $(addprefix gregor/compat/,admin clients compact console crash delivery disk dump groups hostile \
-	install interop kcat localcluster manual monitoring old policy promises quorum record replication security suites \
-	tools txn zookeeper)
-# A few exported names have types of internal packages. No program can spell the path of those, so it may change.
-API_SAME_TYPE = -e 's|gregor/broker/internal/[a-z/]*\.||g' -e '/: changed from \(.*\) to \1$$/d'
-apidiff: ## Check that the Go API is still compatible
-	@set -e; errors=$$(mktemp); trap 'rm -f "$$errors"' EXIT; \
-	for release in $(API_RELEASES); do for module in $(API_MODULES); do \
-		echo "apidiff $$module since $$release"; \
-		changes=$$(go -C .$${module#gregor} run $(APIDIFF) -m -incompatible "$(CURDIR)/testdata/api/$$release/$${module##*/}.apidiff" $$module 2>"$$errors") || { cat "$$errors"; exit 1; }; \
-		sed '/^Ignoring internal package /d' "$$errors"; \
-		changes=$$(echo "$$changes" | sed $(API_SAME_TYPE) $(foreach package,$(API_EMPTY),-e '\|^- package $(package): removed$$|d')); \
-		if [ -n "$$changes" ]; then echo "these changes break programs that import $$module; keep the old API beside the new:"; echo "$$changes"; exit 1; fi; \
-	done; done
-
-apidiff-record:
-	@set -e; cd "$${BASELINE:?run compat/product/promises/record.sh RELEASE go}"; for module in $(API_MODULES); do \
-		go -C .$${module#gregor} run $(APIDIFF) -m -w "$(CURDIR)/testdata/api/$(notdir $(BASELINE))/$${module##*/}.apidiff" $$module; \
-	done
 
 # The targets are read from the sources, because go test -list would compile and link the tests of every package.
 # Go sometimes reports the end of -fuzztime itself as a failure, without an input. Such a target runs again.

@@ -5,7 +5,6 @@ import (
 	"flag"
 	"os"
 	"path/filepath"
-	"slices"
 	"strings"
 	"testing"
 	"time"
@@ -14,29 +13,6 @@ import (
 )
 
 var baseline = flag.String("baseline", "", "source directory of the baseline: record testdata from it (see record.sh)")
-
-// The releases whose public interface is recorded in testdata/api.
-const (
-	firstRelease   = "4f2363c"
-	secondRelease  = "739ad72"
-	thirdRelease   = "1bcb46a5"
-	fourthRelease  = "2426d46f"
-	fifthRelease   = "6ffadfe5"
-	sixthRelease   = "ff6d3a52"
-	seventhRelease = "27079c98"
-	eighthRelease  = "bdbb5846"
-)
-
-// releasesFrom returns a release and all later ones.
-func releasesFrom(oldest string) []string {
-	all := []string{
-		firstRelease, secondRelease, thirdRelease, fourthRelease, fifthRelease, sixthRelease, seventhRelease, eighthRelease,
-	}
-	return all[slices.Index(all, oldest):]
-}
-
-// recordedRelease returns the commit that is being recorded, after which record.sh names its source directory.
-func recordedRelease() string { return filepath.Base(*baseline) }
 
 // sourceDir returns the source directory of the binary under test.
 func sourceDir() string { return cmp.Or(*baseline, "../../..") }

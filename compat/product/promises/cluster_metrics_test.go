@@ -49,15 +49,11 @@ func TestClusterMetrics(t *testing.T) {
 		return !slices.ContainsFunc([]string{"group_lag_seconds", "replica_lag_seconds", "quorum_member_lag"},
 			func(name string) bool { return len(metrics["gregor_"+name]) == 0 })
 	})
-	metrics.requireBaseline(t, "cluster-metrics.txt", secondRelease)
+	metrics.requireBaseline(t, "cluster-metrics.txt")
 }
 
 func metricsInSource(t *testing.T) names {
-	dir := "broker/internal/operate/monitoring"
-	if recordedRelease() == secondRelease {
-		dir = "broker/internal/monitoring" // where that release has it
-	}
-	files, err := filepath.Glob(filepath.Join(sourceDir(), dir, "*.go"))
+	files, err := filepath.Glob(filepath.Join(sourceDir(), "broker/internal/operate/monitoring/*.go"))
 	check(t, err)
 	literal := regexp.MustCompile(`"(gregor_\w+[^_\W])"`)
 	metrics := names{}

@@ -1,6 +1,6 @@
 // Package promises tests the two compatibility promises: data that a release stored opens whole (testdata/format1 and
-// the later formats), and the commands, flags, settings, metrics and HTTP routes of each release remain (testdata/api).
-// `make apidiff` checks the Go API.
+// the later formats), and the commands, flags, settings, metrics, HTTP routes and Go API of the last release remain
+// (testdata/api).
 //
 // The tests need only the files in the repository's testdata directory. record.sh wrote those of a release by running
 // the same tests with -baseline against that release's binary.

@@ -52,7 +52,7 @@ func TestHTTP(t *testing.T) {
 	var api openAPI
 	check(t, json.Unmarshal([]byte(description), &api))
 	api.addTo(t, routes)
-	routes.requireBaseline(t, "http.txt", secondRelease)
+	routes.requireBaseline(t, "http.txt")
 }
 
 type openAPI struct {

@@ -19,23 +19,11 @@ import (
 	"gregor/compat/internal/poll"
 )
 
-// intendedChanges lists the baseline's properties that no longer hold, as "name: property", each with its reason.
+// intendedChanges lists what the last release had and this one lacks, as "name" or "name: property", each with its
+// reason. CHANGELOG.md tells users what to do about each. The list is emptied when a release is recorded.
 func intendedChanges() map[string]string {
-	// With gregor.allow.unsupported.settings=true these keys are accepted as before.
-	const (
-		plugin = "ignoring the plugin would start a broker without the protection that was asked for"
-		kraft  = "ignoring the KRaft cluster would start unrelated brokers"
-	)
 	return map[string]string{
-		"broker alter.config.policy.class.name: accepted":      plugin,
-		"broker authorizer.class.name: accepted":               plugin,
-		"broker client.quota.callback.class: accepted":         plugin,
-		"broker controller.quorum.bootstrap.servers: accepted": kraft,
-		"broker controller.quorum.voters: accepted":            kraft,
-		"broker create.topic.policy.class.name: accepted":      plugin,
-		"broker principal.builder.class: accepted":             plugin,
-		"broker process.roles: accepted":                       kraft,
-		"broker ssl.engine.factory.class: accepted":            plugin,
+		"broker.ParseJAAS": "the broker and the commands read sasl.jaas.config themselves",
 	}
 }
 
@@ -48,30 +36,29 @@ func (n names) add(name string, properties ...string) {
 	n[name] = slices.DeleteFunc(slices.Compact(all), func(p string) bool { return p == "" })
 }
 
-// requireBaseline fails for each name or property that a release has recorded in the file and n lacks. Additions are
-// compatible. oldest is the first release that has the file.
-func (n names) requireBaseline(t *testing.T, file, oldest string) {
+// requireBaseline fails for each name or property that the last release has recorded in the file and n lacks.
+// Additions are compatible.
+func (n names) requireBaseline(t *testing.T, file string) {
 	t.Helper()
-	for _, release := range releasesFrom(oldest) {
-		path := testdata("api", release, file)
-		if recording(t) {
-			if release == recordedRelease() {
-				n.write(t, path)
+	path := testdata("api", file)
+	if recording(t) {
+		n.write(t, path)
+		return
+	}
+	const fix = "restore it, or if users gain from the break, add it to CHANGELOG.md and to intendedChanges"
+	for _, line := range readLines(t, path) {
+		fields := strings.Split(line, "\t")
+		name := fields[0]
+		got, ok := n[name]
+		if !ok {
+			if intendedChanges()[name] == "" {
+				t.Errorf("%s: %q is gone; %s", path, name, fix)
 			}
 			continue
 		}
-		for _, line := range readLines(t, path) {
-			fields := strings.Split(line, "\t")
-			name := fields[0]
-			got, ok := n[name]
-			if !ok {
-				t.Errorf("%s: %q is gone; users rely on it, so keep it beside any new name", path, name)
-				continue
-			}
-			for _, want := range fields[1:] {
-				if !slices.Contains(got, want) && intendedChanges()[name+": "+want] == "" {
-					t.Errorf("%s: %q had %q and now has %q; users rely on it, so restore it", path, name, want, got)
-				}
+		for _, want := range fields[1:] {
+			if !slices.Contains(got, want) && intendedChanges()[name+": "+want] == "" {
+				t.Errorf("%s: %q had %q and now has %q; %s", path, name, want, got, fix)
 			}
 		}
 	}
@@ -89,18 +76,13 @@ func (n names) write(t *testing.T, path string) {
 func TestCommandsAndFlags(t *testing.T) {
 	commands := names{}
 	addCommand(t, commands)
-	for _, release := range []string{firstRelease, secondRelease, thirdRelease, fourthRelease} {
-		if recording(t) {
-			addCommand(t, commands, "completion")
-			break
-		}
-		for _, line := range readLines(t, testdata("api", release, "commands.txt")) {
-			if _, listed := commands[line]; !listed && !strings.Contains(line, " -") {
-				addUnlisted(t, commands, strings.Fields(line)[1:])
-			}
+	// The help does not list the short spellings, so the baseline names them, also while it is recorded again.
+	for _, line := range readLines(t, testdata("api", "commands.txt")) {
+		if _, listed := commands[line]; !listed && !strings.Contains(line, " -") {
+			addUnlisted(t, commands, strings.Fields(line)[1:])
 		}
 	}
-	commands.requireBaseline(t, "commands.txt", firstRelease)
+	commands.requireBaseline(t, "commands.txt")
 }
 
 // addUnlisted adds a command that the help does not list, if it exists. For an unknown one, --help describes the
@@ -137,13 +119,7 @@ func addCommand(t *testing.T, to names, path ...string) {
 // DescribeConfigs would omit hidden keys and does not say whether a key has an effect.
 func TestSettings(t *testing.T) {
 	page := filepath.Join(sourceDir(), "docs/reference/configuration-reference.md")
-	refused, noEffect := "Refused:", "No effect:"
-	switch recordedRelease() {
-	case firstRelease: // the first release had another name and other words for these
-		page, refused, noEffect = filepath.Join(*baseline, "CONFIG.md"), "refused", "accepted"
-	case secondRelease:
-		page = filepath.Join(*baseline, "docs/configuration-reference.md")
-	}
+	const refused, noEffect = "Refused:", "No effect:"
 	settings := names{}
 	for _, line := range readLines(t, page) {
 		cells := strings.SplitN(strings.ReplaceAll(strings.TrimPrefix(line, "| "), "`", ""), " | ", 6)
@@ -164,7 +140,7 @@ func TestSettings(t *testing.T) {
 			settings.add(name, "honoured", "default="+fallback)
 		}
 	}
-	settings.requireBaseline(t, "settings.txt", firstRelease)
+	settings.requireBaseline(t, "settings.txt")
 }
 
 func TestMetricsAndRoutes(t *testing.T) {
@@ -184,7 +160,8 @@ func TestMetricsAndRoutes(t *testing.T) {
 	}
 	request(http.MethodGet)
 	request(http.MethodHead)
-	if routes.requireBaseline(t, "routes.txt", firstRelease); t.Failed() {
+	routes.requireBaseline(t, "routes.txt")
+	if t.Failed() {
 		return
 	}
 
@@ -201,7 +178,7 @@ func TestMetricsAndRoutes(t *testing.T) {
 		metrics = metricNames(request(http.MethodGet))
 		return metrics["gregor_client_*"] != nil && metrics["gregor_connections_closed_total"] != nil
 	})
-	metrics.requireBaseline(t, "metrics.txt", firstRelease)
+	metrics.requireBaseline(t, "metrics.txt")
 }
 
 // metricNames returns the metrics of a scrape with their label names. Most go_ and process_ metrics depend on the Go

@@ -4,17 +4,16 @@ set -euo pipefail
 cd "$(dirname "${BASH_SOURCE[0]}")/../../.."
 
 usage() {
-	echo "usage: $0 RELEASE names | RELEASE go | 4f2363c format1 FIXTURE" >&2
+	echo "usage: $0 RELEASE names | 4f2363c format1 FIXTURE" >&2
 	exit 2
 }
 [ $# -ge 2 ] || usage
 
 scratch=$(mktemp -d)
 trap 'rm -rf "$scratch"' EXIT
-baseline=$scratch/$1 # the tests and the Makefile take the release from this name
+baseline=$scratch/$1
 mkdir "$baseline"
 git archive "$1" | tar -x -C "$baseline"
-mkdir -p "testdata/api/$1"
 # These are the Makefile's flags. -trimpath keeps this machine's paths out of the files.
 export GOFLAGS="-trimpath -buildvcs=false -gcflags=all=-dwarf=false" CGO_ENABLED=0
 
@@ -25,8 +24,6 @@ record() {
 
 case "$1 $2" in
 "4f2363c format1") record "TestFormat1\$/^${3:?name the fixture: see fixtures in compat/product/promises/format1_test.go}\$" ;;
-"4f2363c names") record 'TestCommands|TestSettings|TestMetrics' ;;
-*" names") record 'TestCommands|TestSettings|TestMetrics|TestHTTP|TestClusterMetrics' ;;
-*" go") make apidiff-record BASELINE="$baseline" ;;
+*" names") record 'TestCommands|TestSettings|TestMetrics|TestHTTP|TestClusterMetrics|TestGoAPI' ;;
 *) usage ;;
 esac
