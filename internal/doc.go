@@ -1,4 +1,5 @@
 // Package internal has no code. Its folders hold what two or more of the broker, the commands, log and wire need.
+// None of them imports the broker.
 //
 // Start with the rules that the broker and the commands share:
 //
@@ -9,6 +10,7 @@
 //	protocol/mirrorapi     the questions that manage mirror links
 //	protocol/registryapi   carries the requests of the schema registry over a Kafka connection
 //	protocol/emptyfetch    what a Fetch response without records means
+//	protocol/placement     plans which brokers hold each partition, and has the moves that requests carry
 //	protocol/scramsalt     makes the salts of SCRAM credentials
 //	protocol/kafkaversion  names the newest Apache Kafka that gregor follows
 //	protocol/topickey      names the topic settings that only gregor has
@@ -18,9 +20,17 @@
 //	admin/acls             expands a short description of access into ACLs
 //	admin/consequence      says which changes are dangerous
 //	admin/declared         brings a cluster to the state in a YAML file
-//	admin/placement        plans which brokers hold each partition
 //	admin/queues           sets up a job queue, and replays its dead letters
 //	admin/inventory        the kinds of state that an application has, and what each way of moving it carries
+//
+// The settings and the metadata, which the commands also read while no broker runs:
+//
+//	config              declares the settings, and reads their values
+//	config/schedule     the cron lines of retention schedules
+//	config/systemtopic  the internal topics, and the changes that they refuse
+//	meta                the tree of metadata, the forms of its nodes, and the tree in a local file
+//	meta/boltfile       checks the pages of a bbolt file before it is opened
+//	meta/kraft          reads and writes the metadata log of Apache Kafka
 //
 // For logins, read the first two, and then what they build on:
 //
@@ -44,8 +54,6 @@
 //
 // Look at these before you write a helper:
 //
-//	files/atomicfile  replaces a file, or renames a directory
-//	files/mounts      keeps a broker from writing below a disk that is not mounted yet
 //	files/osfile      the kinds of file errors, the limit of open files, and whether an open file is still at its path
 //	files/ownership   lets root create files as the broker's user, and explains a missing permission
 //	files/spare       holds back disk space for the steps that free more
@@ -55,10 +63,12 @@
 //	limits/budget     bounds the memory of requests
 //	limits/pacing     limits bytes per second
 //	limits/lru        a cache that is limited by size
-//	limits/spill      buffers that need not fit into memory
+//	limits/quota      the quotas of clients, and whom they apply to
+//	limits/throttle   rates for quotas, and the limit for replicas that catch up
 //	limits/units      numbers with a unit, such as 7d
 //	limits/recent     the latest events that clients have caused
 //	sockerr           the errors of sockets and pipes, which differ on Windows
+//	spill             buffers that need not fit into memory
 //
 // Only tests use these:
 //
@@ -70,6 +80,7 @@
 //	testkit/seedtest      gives out random seeds
 //	testkit/shorttest     makes exhaustive tests smaller under -short
 //	testkit/waittest      waits for a condition
+//	meta/treetest         the contract that every tree keeps
 //	problem/problemtest   lists every kind of problem
 //	schema/schematest     makes random pairs of similar schemas
 package internal

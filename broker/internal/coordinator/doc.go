@@ -3,9 +3,11 @@
 //
 // Read the runtime first, and then the coordinators in this area:
 //
-//	txncoord                  transactions, their markers and producer ids; the state machine is broker/internal/coordinator/txncoord/txn
+//	txncoord                  transactions, their markers and producer ids
+//	txncoord/txn              the state machine of a transaction
 //	groupcoord                membership, committed offsets and administration of all kinds of group
-//	groupcoord/consumergroup  the state machine of a consumer group; that of a classic group is broker/internal/coordinator/groupcoord/group
+//	groupcoord/group          the state machine of a classic group, and the committed offsets of all kinds
+//	groupcoord/consumergroup  the state machine of a consumer group
 //	groupcoord/sharegroup     the state machine of a share group's members
 //	groupcoord/streamsgroup   the state machine of a streams group
 //	groupcoord/memberset      member lookup, limits and timeouts of consumer and streams groups

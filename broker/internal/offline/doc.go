@@ -3,7 +3,8 @@
 //
 // Read it first, and then the other packages of this area, which also work before a broker serves:
 //
-//	bootstrap      opens the metadata and the log directories for a start, and adopts Kafka's data
+//	bootstrap      opens the metadata and the log directories for a start
+//	adopt          takes over the directories of Apache Kafka, and hands them back
 //	recall         brings remote records back to the disk
 //	securitycheck  runs the security checks of a start without starting, and describes the result
 //	unblock        finds what keeps a node from starting, and carries out the choices of gregor repair for that

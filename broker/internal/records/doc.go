@@ -4,7 +4,8 @@
 // Start with the requests of every client:
 //
 //	produce     checks and appends records, and waits until they are committed
-//	fetch       sends records from segment files to consumers and followers, and converts them for old consumers
+//	fetch       sends records from segment files to consumers and followers, and converts them for old consumers;
+//	            its sessioncache has the fetch sessions
 //	logoffsets  ListOffsets, OffsetForLeaderEpoch, DeleteRecords and DescribeProducers
 //	leaderhint  names the current leader in their errors
 //	workspace   bounds the memory of codecs over all connections

@@ -18,6 +18,7 @@
 // These look at the directories before a start:
 //
 //	metadatadir  finds the embedded metadata, and rejects it if it is outdated or was moved
+//	metamove     copies the metadata from one tree to another, in steps that survive a crash
 //	handover     tells whether gregor or Apache Kafka last ran on them
 //	temporary    makes one that is never synced, and is deleted when the broker stops
 //

@@ -6,48 +6,43 @@ import (
 	"strings"
 )
 
-// mayImport lists the parts of this module that each folder may import, before the layers narrow that down. The
-// longest key that holds a package applies. "broker/" stands for the packages below broker, without broker itself.
+// mayImport lists the parts of this module that each folder may import beside its own packages, before the layers
+// narrow that down. The longest key that holds a package applies.
 func mayImport() map[string][]string {
 	return map[string][]string{
-		"wire": {"wire", "internal/limits", "internal/logapi", "internal/sockerr"},
-		"log":  {"log", "internal/files", "internal/limits", "internal/logapi"},
+		"wire": {"internal/limits", "internal/sockerr", "internal/spill"},
+		"log":  {"internal/files", "internal/limits"},
 
 		"internal":          {},
+		"internal/files":    {},
 		"internal/limits":   {},
-		"internal/files":    {"log/atomicfile", "internal/files/osfile", "log/vfs"},
-		"internal/logapi":   {"log/batch", "log/vfs"},
-		"internal/problem":  {"internal/problem"},
-		"internal/protocol": {"internal/protocol/placement", "internal/problem"},
-		"internal/login":    {"internal/config", "internal/files", "internal/login"},
-		"internal/schema":   {"internal/files", "internal/limits", "internal/protocol", "internal/schema"},
-		"internal/admin": {"internal/config", "broker/internal/core/controller", "internal/limits/quota", "log/batch", "internal/admin", "internal/files",
-			"internal/limits", "log/skipped", "internal/problem/advice", "internal/protocol", "internal/schema"},
-		"internal/testkit": {"broker/internal/core/peers", "internal/admin/inventory", "internal/problem", "internal/protocol", "log/batch"},
+		"internal/problem":  {},
+		"internal/protocol": {"internal/problem"},
+		"internal/spill":    {"log/diskroom", "log/diskturn", "log/vfs"}, // its files share a disk with the logs
+		"internal/meta":     {"internal/files", "log/atomicfile", "log/batch", "log/vfs"},
+		"internal/config":   {"internal/files", "internal/limits", "internal/problem", "internal/protocol"},
+		"internal/login":    {"internal/config", "internal/files"},
+		"internal/schema":   {"internal/files", "internal/limits", "internal/protocol"},
+		"internal/admin": {"internal/config", "internal/files", "internal/limits", "internal/problem/advice",
+			"internal/protocol", "internal/schema", "log/batch", "log/skipped"},
+		"internal/testkit": {"internal/admin/inventory", "internal/problem", "internal/protocol", "log/batch"},
 
-		// Its files share a disk with the logs.
-		"internal/spill": {"log/diskroom", "log/diskturn", "log/vfs"},
-
-		"broker": {"broker", "wire", "log", "internal/admin/declared", "log/diskturn", "internal/login",
-			"internal/problem"},
-		brokerAreas:              {"broker/", "wire", "log", "internal"},
+		"broker": {"wire", "log", "internal/admin/declared", "internal/config", "internal/limits/quota", "internal/login",
+			"internal/meta", "internal/problem", "internal/protocol", "internal/spill"},
+		"broker/config":          {"internal/config"},
+		brokerAreas:              {"wire", "log", "internal"},
 		brokerAreas + "/testkit": {"broker", "wire", "log", "internal"},
-		// The public packages see neither sockets nor files, except the two that read Kafka's directories.
-		"broker/": {"broker/", "internal/files/osfile", "internal/files/spare", "internal/files/textfile", "internal/limits",
-			"internal/login/lockout", "internal/protocol/voters"},
-		"internal/meta/kraft":           {"broker/", "internal/files", "log/batch", "log/vfs"},
-		"broker/internal/offline/adopt": {"broker/", "log", "internal/admin", "internal/files", "internal/logapi"},
 
-		"cmd": {"broker", "internal/problem/advice", "internal/problem/paste", "internal/problem/readiness",
-			"internal/limits/units", "log/mounts", "internal/files/ownership",
-			"internal/sockerr", commandAreas},
-		commandAreas: {"broker", "log", "internal", commandAreas},
+		"cmd": {"broker", "internal/config", "internal/files/ownership", "internal/limits/units", "internal/meta",
+			"internal/problem/advice", "internal/problem/paste", "internal/protocol/kafkaversion", "internal/sockerr",
+			"log/mounts"},
+		commandAreas: {"broker", "log", "internal"},
 
 		// These tests see the broker from outside. The exceptions are for what no command does or shows.
-		"compat":                  {"compat"},
-		"compat/kafka/zookeeper":  {"compat", "broker/internal/core/peers", "internal/meta"}, // acts as the controller of a real Kafka
-		"compat/faults/disk":      {"compat", "log/vfs"},                                     // calls syncfs before a power cut
-		"compat/product/promises": {"compat", "internal/meta"},                               // reads stored SCRAM keys
+		"compat":                  {},
+		"compat/kafka/zookeeper":  {"compat", "internal/meta"}, // writes nodes for a real Kafka
+		"compat/faults/disk":      {"compat", "log/vfs"},       // calls syncfs before a power cut
+		"compat/product/promises": {"compat", "internal/meta"}, // reads stored SCRAM keys
 
 		"compat/faults/moves": {"compat", "internal/testkit/apptest", "internal/admin/inventory", "internal/protocol"}, // a client, and what it may expect
 
@@ -57,18 +52,14 @@ func mayImport() map[string][]string {
 	}
 }
 
-// namesOnly are the packages that only name things, which the broker and the commands may all use.
-func namesOnly() []string { return []string{topicKeyPackage, kafkaVersionPackage} }
-
 // socketUsers are the packages below broker that may import net, because they open connections or handle addresses.
 // Those below httpUsers may too.
 func socketUsers() []string {
-	return append(
-		below(brokerAreas, "core/network", "core/relay", "security/audit", "security/tlsconfig", "replication/liveness",
-			"server/listeners", "server/clientmetrics", "coordinator/groupcoord", "coordinator/txncoord",
-			"records/conversion", "quorum", "quorum/admin", "quorum/formation", "quorum/link", "offline/securitycheck",
-			"quorum/discovery", "mirror/fetcher", "mirror/link", "mirror/remote", "operate/inspect/brokerview"),
-		"broker/internal/controlplane/zookeeper/zk", "broker/internal/core/peers")
+	return below(brokerAreas, "core/network", "core/peers", "core/relay", "security/audit", "security/tlsconfig", "replication/liveness",
+		"server/listeners", "server/clientmetrics", "coordinator/groupcoord", "coordinator/txncoord",
+		"records/conversion", "quorum", "quorum/admin", "quorum/formation", "quorum/link", "offline/securitycheck",
+		"quorum/discovery", "mirror/fetcher", "mirror/link", "mirror/remote", "operate/inspect/brokerview",
+		"controlplane/zookeeper/zk")
 }
 
 // httpUsers are the folders below broker that may import net/http. The views in operate/inspect are not among them.
@@ -80,11 +71,11 @@ func httpUsers() []string {
 // stateMachines hold rules and do no I/O, so that tests can drive them with a script and a fake clock.
 func stateMachines() []string {
 	return slices.Concat(
-		[]string{"broker/internal/coordinator/groupcoord/group", "broker/internal/coordinator/txncoord/txn", "broker/fetchsession", "internal/protocol/placement"},
-		below(brokerAreas, "core/sessioncache", "security/acl", "replication/isr", "replication/election", "quorum/state",
-			"registry/model",
+		[]string{"internal/protocol/placement"},
+		below(brokerAreas, "records/fetch/sessioncache", "security/acl", "replication/isr", "replication/election", "quorum/state",
+			"registry/model", "coordinator/txncoord/txn",
 			"coordinator/sharecoord/sharestate", "records/sharefetch/sharepartition", "records/delivery/timetable"),
-		below(brokerAreas+"/coordinator/groupcoord", "assignor", "consumergroup", "sharegroup", "streamsgroup",
+		below(brokerAreas+"/coordinator/groupcoord", "group", "assignor", "consumergroup", "sharegroup", "streamsgroup",
 			"memberset", "task", "topology", "grouprecord", "grouphistory"),
 	)
 }
@@ -96,7 +87,7 @@ func pagesMayImport() []string {
 		below(brokerAreas, "operate/inspect", "core/relay", "operate/console", "operate/headerlimit",
 			"core/api", "core/kafkaerr", "core/loglimit", "core/network", "core/prose", "storage/committed",
 			"security/audit", "security/sasl/scram", "security/tlsconfig"),
-		"internal/config", "internal", "log/batch")
+		"internal", "log/batch")
 }
 
 func below(parent string, names ...string) []string {
@@ -106,10 +97,8 @@ func below(parent string, names ...string) []string {
 	return names
 }
 
-// within reports whether pkg is folder or lies below it. A trailing slash excludes the folder itself.
-func within(pkg, folder string) bool {
-	return pkg == folder || strings.HasPrefix(pkg, strings.TrimSuffix(folder, "/")+"/")
-}
+// within reports whether pkg is folder or lies below it.
+func within(pkg, folder string) bool { return pkg == folder || strings.HasPrefix(pkg, folder+"/") }
 
 func withinAny(pkg string, folders ...string) bool {
 	return slices.ContainsFunc(folders, func(folder string) bool { return within(pkg, folder) })
@@ -138,8 +127,7 @@ func (l layers) checkImports(f *source) []violation {
 			reason = objectionToLibrary(dir, target)
 		case !ours, f.test && testMayImport(dir, pkg):
 		case pkg == "internal/invariants" && !within(dir, "compat"): // all state has rules
-		case withinAny(pkg, namesOnly()...) && withinAny(dir, "broker", "cmd", "internal"):
-		case !withinAny(pkg, rows[key]...):
+		case !within(pkg, key) && !withinAny(pkg, rows[key]...):
 			reason = "it is not in the row of " + key + " in mayImport"
 		case !f.test:
 			reason = l.objection(dir, pkg)
@@ -176,7 +164,7 @@ func (l layers) objection(dir, pkg string) string {
 
 // objectionToLibrary is objection for packages from outside this module.
 func objectionToLibrary(dir, library string) string {
-	inBroker, mayUseHTTP := within(dir, "broker/"), withinAny(dir, httpUsers()...)
+	inBroker, mayUseHTTP := within(dir, brokerAreas), withinAny(dir, httpUsers()...)
 	switch {
 	case within(dir, "log") && slices.Contains([]string{"net", "net/http", "github.com/twmb/franz-go/pkg/kmsg"}, library):
 		return "the log knows nothing of sockets and requests"

@@ -19,7 +19,7 @@ func unsupervised() map[string][]string {
 		"they are health checks, or keep a node in its cluster, whose state is checked": {
 			"core/diskwatch", "core/network", "controlplane/clustertime", "controlplane/isolation", "controlplane/membership",
 			"controlplane/activecontroller:avoid", "quorum", "replication/liveness", "core/shortage",
-			"controlplane/activecontroller:awaitListener",
+			"controlplane/activecontroller:awaitListener", "controlplane/zookeeper/zk:watch", "core/peers:run",
 		},
 		"their result is checked: the ISR, the copied offsets, the damage that remains, the transactions that hang": {
 			"replication/isrchange:checkFollowers", "mirror/fetcher",

@@ -1,6 +1,7 @@
 package policy
 
 import (
+	"cmp"
 	"io/fs"
 	"maps"
 	"path"
@@ -60,14 +61,6 @@ func areaOf(pkg string) string {
 			return parent + "/" + name
 		}
 	}
-	switch {
-	case within(pkg, "broker/internal/coordinator/groupcoord/group"):
-		return brokerAreas + "/coordinator"
-	case within(pkg, "broker/internal/offline/adopt"):
-		return brokerAreas + "/offline"
-	case within(pkg, "broker/"):
-		return brokerAreas + "/core"
-	}
 	return ""
 }
 
@@ -75,6 +68,61 @@ func areaOf(pkg string) string {
 func (l layers) allow(dir, pkg string) bool {
 	from, to := areaOf(dir), areaOf(pkg)
 	return from == to || path.Dir(from) != path.Dir(to) || slices.Contains(l[from], to)
+}
+
+// folderOf returns the area of a package, or else its folder in internal or at the top.
+func folderOf(pkg string) string {
+	top, below, _ := strings.Cut(pkg, "/")
+	if top == "internal" {
+		name, _, _ := strings.Cut(below, "/")
+		return path.Join(top, name)
+	}
+	return cmp.Or(areaOf(pkg), top)
+}
+
+// Go forbids only cycles of packages. Folders that import each other cannot be read in any order either.
+func TestNoFolderImportsItsImporter(t *testing.T) {
+	imports := map[string]map[string]string{} // for each pair of folders, a file that proves it
+	for _, f := range scan(t) {
+		from := folderOf(path.Dir(f.name))
+		for _, imp := range f.syntax.Imports {
+			pkg, ours := strings.CutPrefix(importPath(imp), "gregor/")
+			if f.test || !ours || folderOf(pkg) == from {
+				continue
+			}
+			if imports[from] == nil {
+				imports[from] = map[string]string{}
+			}
+			imports[from][folderOf(pkg)] = f.name
+		}
+	}
+	visited := map[string]bool{}
+	var visit func(trail []string, folder string)
+	visit = func(trail []string, folder string) {
+		if i := slices.Index(trail, folder); i >= 0 {
+			t.Errorf("%v import each other, as in %s\n\tfix: move what they share into the lowest of them",
+				trail[i:], imports[trail[len(trail)-1]][folder])
+		}
+		if visited[folder] {
+			return
+		}
+		visited[folder] = true
+		for next := range imports[folder] {
+			visit(append(trail, folder), next)
+		}
+	}
+	for folder := range imports {
+		visit(nil, folder)
+	}
+}
+
+// Any other package below broker could be imported by programs, which would then depend on it.
+func TestBrokerHasNoOtherPublicPackages(t *testing.T) {
+	for _, f := range scan(t) {
+		if dir := path.Dir(f.name); within(dir, "broker") && dir != "broker" && !withinAny(dir, brokerAreas, "broker/config") {
+			t.Errorf("%s is public\n\tfix: move it into its area of %s", f.name, brokerAreas)
+		}
+	}
 }
 
 func TestFolders(t *testing.T) {
@@ -102,7 +150,7 @@ func TestFolders(t *testing.T) {
 			t.Errorf("%s is a new top-level folder\n\tfix: move it below one of %v", name, allowed)
 		}
 	}
-	for dir, limit := range map[string]int{brokerAreas: 17, commandAreas: 6, "compat": 16, "internal": 12} {
+	for dir, limit := range map[string]int{brokerAreas: 17, commandAreas: 6, "compat": 16, "internal": 14} {
 		if names := folders(dir); len(names) > limit {
 			t.Errorf("%s has %d folders, at most %d\n\tfix: move the new one below one of %v", dir, len(names), limit, names)
 		}
@@ -154,7 +202,7 @@ func TestInternalListsItsPackages(t *testing.T) {
 // Everything may import core, so packages would gather there if nothing stopped them.
 func TestCoreHoldsOnlySharedPackages(t *testing.T) {
 	const core = brokerAreas + "/core"
-	users, isPublic := map[string]map[string]bool{}, map[string]bool{}
+	users := map[string]map[string]bool{}
 	for _, f := range scan(t) {
 		dir := path.Dir(f.name)
 		for _, imp := range f.syntax.Imports {
@@ -165,14 +213,13 @@ func TestCoreHoldsOnlySharedPackages(t *testing.T) {
 			if users[pkg] == nil {
 				users[pkg] = map[string]bool{}
 			}
-			isPublic[pkg] = isPublic[pkg] || within(dir, "broker/") && !within(dir, brokerAreas)
-			if area := areaOf(dir); area != core && area != "" {
+			if area := areaOf(dir); area != "" {
 				users[pkg][area] = true
 			}
 		}
 	}
 	for pkg, areas := range users {
-		if !isPublic[pkg] && len(areas) < 2 {
+		if len(areas) < 2 {
 			t.Errorf("%s is imported only by %v\n\tfix: move it there", pkg, slices.Collect(maps.Keys(areas)))
 		}
 	}

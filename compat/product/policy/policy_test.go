@@ -34,15 +34,10 @@ func bannedImports() map[string]string {
 // exceptions are "rule file[:name]" with the reason.
 func exceptions() map[string]string {
 	return map[string]string{
-		"import internal/config/listener.go:net":        "takes host and port apart; opens nothing",
-		"import internal/config/http.go:net":            "puts host and port together; opens nothing",
-		"import internal/config/cluster.go:net":         "takes host and port apart; opens nothing",
-		"import internal/config/cluster_address.go:net": "puts host and port together; opens nothing",
-		"import internal/config/cluster_advice.go:net":  "puts host and port together; opens nothing",
-		"import broker/internal/core/api/host.go:net":   "converts the address of a client; opens nothing",
-		"import internal/meta/brokernode.go:net":        "puts host and port together; opens nothing",
+		"import broker/internal/core/api/host.go:net": "converts the address of a client; opens nothing",
 
-		"import broker/internal/backup/restore/target.go:gregor/broker/internal/offline/adopt": "only locks the directories, as an import does",
+		"import wire/spill_linux_test.go:gregor/log/diskturn":                                  "counts what a spilled request takes of the disk",
+		"import internal/config/systemtopic/inventory_test.go:gregor/internal/admin/inventory": "compares two tables",
 
 		"variable cmd/gregor/version.go:stampedVersion": "only the linker sets it",
 

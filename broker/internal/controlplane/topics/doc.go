@@ -5,6 +5,8 @@
 // catalog, and tells the Announcer. It returns when it is durable and in effect. Changes of different topics do not
 // wait for each other's metadata I/O.
 //
+// The [Planner] checks a new topic as Kafka does, and chooses the replicas of new partitions.
+//
 // A topic's settings pass one list of rules, in rules.go, whether a user creates or changes it or a link copies them.
 //
 // Locks, outermost first:

@@ -1,7 +1,7 @@
-// Package controller keeps the cluster's topics in the metadata tree: it registers the broker, takes the controller's seat, plans and writes
-// new topics and partitions, deletes topics in steps that survive a crash, keeps configurations, raises leader epochs and hands out producer
-// ids. Paths and contents are those of Kafka's ZooKeeper schema, so the same code runs on the embedded tree and on ZooKeeper. It knows no log and
-// no socket: whoever owns replicas acts on what it returns.
+// Package controller reads and writes the cluster's metadata in the tree: the broker's registration, the controller
+// role, topics with their leaders, configurations and blocks of producer ids. It deletes topics in steps that survive a
+// crash. Paths and contents are those of Kafka's ZooKeeper schema, so the same code runs on every tree. It knows no log
+// and no socket, and the area controlplane decides what is stored.
 //
 // Promise. What a method reports as done is durable. A change is one Multi, so that a crash leaves all of it or nothing; in a shared tree a big one is several,
 // and an error may leave the first of them made. Each Multi also checks /controller_epoch, so that a controller that lost its seat changes nothing and

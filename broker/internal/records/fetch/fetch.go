@@ -8,8 +8,8 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 
 	"gregor/broker/internal/core/api"
-	"gregor/broker/internal/core/sessioncache"
 	"gregor/broker/internal/records/conversion"
+	"gregor/broker/internal/records/fetch/sessioncache"
 	"gregor/broker/internal/records/leaderhint"
 	"gregor/broker/internal/replication/syncbarrier"
 	"gregor/broker/internal/replication/wholelog"

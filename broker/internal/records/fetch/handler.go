@@ -11,8 +11,8 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"gregor/broker/internal/core/api"
-	"gregor/broker/internal/core/sessioncache"
 	"gregor/broker/internal/records/conversion"
+	"gregor/broker/internal/records/fetch/sessioncache"
 	"gregor/broker/internal/records/leaderhint"
 	"gregor/broker/internal/records/workspace"
 	"gregor/broker/internal/replication/replica"

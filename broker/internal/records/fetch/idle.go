@@ -4,7 +4,7 @@ import (
 	"sync"
 	"time"
 
-	"gregor/broker/internal/core/sessioncache"
+	"gregor/broker/internal/records/fetch/sessioncache"
 	"gregor/log"
 )
 

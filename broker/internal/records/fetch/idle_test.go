@@ -5,7 +5,7 @@ import (
 	"testing/synctest"
 	"time"
 
-	"gregor/broker/internal/core/sessioncache"
+	"gregor/broker/internal/records/fetch/sessioncache"
 	"gregor/broker/internal/replication/isr"
 	"gregor/log/vfs/faultfs"
 )

@@ -7,7 +7,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 
 	"gregor/broker/internal/core/kafkaerr"
-	"gregor/broker/internal/core/sessioncache"
+	"gregor/broker/internal/records/fetch/sessioncache"
 	"gregor/broker/internal/records/leaderhint"
 	"gregor/broker/internal/replication/replica"
 	"gregor/broker/internal/replication/wholelog"

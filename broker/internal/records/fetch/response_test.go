@@ -7,7 +7,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"gregor/broker/internal/core/sessioncache"
+	"gregor/broker/internal/records/fetch/sessioncache"
 	"gregor/log"
 	"gregor/log/vfs"
 	"gregor/wire"
