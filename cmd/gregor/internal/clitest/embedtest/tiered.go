@@ -41,13 +41,14 @@ func (b *TieredBroker) Offload(topic string) {
 	clitest.Check(b.t, altered[0].Err)
 	ends, err := b.Admin.ListEndOffsets(ctx, topic)
 	clitest.Check(b.t, err)
-	sameOffset := func(a, b kadm.ListedOffset) bool { return a.Offset == b.Offset }
+	// The marker of a transaction that has just ended may still follow, and be offloaded with the rest.
+	reached := func(local, end kadm.ListedOffset) bool { return local.Offset >= end.Offset }
 	waittest.Until(b.t, func() error {
 		local, err := b.Admin.ListLocalLogStartOffsets(ctx, topic)
-		if err == nil && maps.EqualFunc(local[topic], ends[topic], sameOffset) {
+		if err == nil && maps.EqualFunc(local[topic], ends[topic], reached) {
 			return nil
 		}
-		return fmt.Errorf("topic %s was not offloaded: %v, %v", topic, local, err)
+		return fmt.Errorf("topic %s was not offloaded up to %v: %v, %v", topic, ends, local, err)
 	})
 }
 
