@@ -1,7 +1,6 @@
 package dialing
 
 import (
-	"context"
 	"fmt"
 	"log/slog"
 
@@ -23,24 +22,16 @@ type Peer struct {
 	NodeID int32
 }
 
-type peerKey struct{}
-
 // SetMembership names the cluster for Expect.
 func (p *Pool[C]) SetMembership(m *Membership) { p.membership.Store(m) }
 
-// Expect returns a context with which peers.Dialer connects only to this node of the pool's cluster. It returns ctx
-// itself if the pool is nil or belongs to no cluster.
-func (p *Pool[C]) Expect(ctx context.Context, nodeID int32) context.Context {
+// Expect returns a node of the pool's cluster, for peers.Dialer.Dial. It returns nil if the pool is nil or belongs to
+// no cluster.
+func (p *Pool[C]) Expect(nodeID int32) *Peer {
 	if p == nil || p.membership.Load() == nil {
-		return ctx
+		return nil
 	}
-	return context.WithValue(ctx, peerKey{}, &Peer{p.membership.Load(), nodeID})
-}
-
-// Expected returns the node that was given to Expect, or nil.
-func Expected(ctx context.Context) *Peer {
-	peer, _ := ctx.Value(peerKey{}).(*Peer)
-	return peer
+	return &Peer{p.membership.Load(), nodeID}
 }
 
 // Refuse logs and returns the error for another broker at the peer's address. The error matches ECONNREFUSED, because

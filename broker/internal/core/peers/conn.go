@@ -89,9 +89,9 @@ type Conn struct {
 	arrival     chan error // the result of that goroutine; nil if there is none
 }
 
-// Dial connects, authenticates and asks for the broker's versions. Errors say where to, and wrap ErrNoListener,
-// ErrAuthentication, ErrProtocol or those of package net.
-func (d *Dialer) Dial(ctx context.Context, endpoints []meta.Endpoint) (*Conn, error) {
+// Dial connects, authenticates and asks for the broker's versions. Unless peer is nil, it refuses any other node at
+// the address. Errors say where to, and wrap ErrNoListener, ErrAuthentication, ErrProtocol or those of package net.
+func (d *Dialer) Dial(ctx context.Context, endpoints []meta.Endpoint, peer *dialing.Peer) (*Conn, error) {
 	e, err := d.Endpoint(endpoints)
 	if err != nil {
 		return nil, err
@@ -99,12 +99,12 @@ func (d *Dialer) Dial(ctx context.Context, endpoints []meta.Endpoint) (*Conn, er
 	ctx, cancel := context.WithTimeout(ctx, d.timeout())
 	defer cancel()
 	if d.Shared != nil {
-		return d.dialShared(ctx, e)
+		return d.dialShared(ctx, e, peer)
 	}
-	return d.connect(ctx, e)
+	return d.connect(ctx, e, peer)
 }
 
-func (d *Dialer) connect(ctx context.Context, e meta.Endpoint) (*Conn, error) {
+func (d *Dialer) connect(ctx context.Context, e meta.Endpoint, peer *dialing.Peer) (*Conn, error) {
 	dial := d.DialContext
 	if dial == nil {
 		dial = new(net.Dialer).DialContext
@@ -115,7 +115,7 @@ func (d *Dialer) connect(ctx context.Context, e meta.Endpoint) (*Conn, error) {
 		return nil, fmt.Errorf("connecting to %s: %w", e, err)
 	}
 	accepted := time.Now()
-	c, err := d.open(ctx, conn, address)
+	c, err := d.open(ctx, conn, address, peer)
 	if err != nil {
 		return nil, fmt.Errorf("connecting to %s: %w", e, err)
 	}
@@ -124,7 +124,7 @@ func (d *Dialer) connect(ctx context.Context, e meta.Endpoint) (*Conn, error) {
 }
 
 // open secures a new connection and asks for the broker's versions. After an error, plain is closed.
-func (d *Dialer) open(ctx context.Context, plain net.Conn, address string) (c *Conn, err error) {
+func (d *Dialer) open(ctx context.Context, plain net.Conn, address string, peer *dialing.Peer) (c *Conn, err error) {
 	defer func() {
 		if err != nil {
 			_ = plain.Close()
@@ -140,21 +140,20 @@ func (d *Dialer) open(ctx context.Context, plain net.Conn, address string) (c *C
 	c.turn <- struct{}{}
 	if d.Quorum {
 		c.versions, c.watched = quorumVersions(), true
-	} else if err := c.askVersions(ctx); err != nil {
+	} else if err := c.askVersions(ctx, peer); err != nil {
 		return nil, fmt.Errorf("asking for its versions: %w", err)
 	}
 	c.served = false
 	if err := c.login(ctx); err != nil {
 		return nil, err
 	}
-	return c, c.identify(ctx)
+	return c, c.identify(ctx, peer)
 }
 
 // askVersions asks with version 3, and with 0 when the broker is older than that (KIP-511). If a certain node is
 // expected, it begins with the version that lets the broker check that.
-func (c *Conn) askVersions(ctx context.Context) error {
+func (c *Conn) askVersions(ctx context.Context, peer *dialing.Peer) error {
 	versions := []int16{3, 0}
-	peer := dialing.Expected(ctx)
 	if peer != nil {
 		versions = []int16{identityVersion, 3, 0}
 	}

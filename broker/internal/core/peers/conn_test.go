@@ -20,7 +20,7 @@ import (
 
 func dial(t *testing.T, d Dialer, endpoints []meta.Endpoint) *Conn {
 	t.Helper()
-	c, err := d.Dial(t.Context(), endpoints)
+	c, err := d.Dial(t.Context(), endpoints, nil)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -129,7 +129,7 @@ func TestDialFails(t *testing.T) {
 	}
 	closed.Close()
 	at := closed.Addr().(*net.TCPAddr)
-	_, err = new(Dialer).Dial(t.Context(), []meta.Endpoint{{Listener: "L", Protocol: "PLAINTEXT", Host: "127.0.0.1", Port: int32(at.Port)}})
+	_, err = new(Dialer).Dial(t.Context(), []meta.Endpoint{{Listener: "L", Protocol: "PLAINTEXT", Host: "127.0.0.1", Port: int32(at.Port)}}, nil)
 	if err == nil || !strings.Contains(err.Error(), "connecting to L://127.0.0.1:") {
 		t.Errorf("nobody listens: %v", err)
 	}
@@ -155,7 +155,7 @@ func TestDialFails(t *testing.T) {
 			}()
 			return ours, nil
 		}}
-		_, err := dialer.Dial(t.Context(), []meta.Endpoint{{Listener: "PLAINTEXT", Protocol: "PLAINTEXT", Host: "h", Port: 1}})
+		_, err := dialer.Dial(t.Context(), []meta.Endpoint{{Listener: "PLAINTEXT", Protocol: "PLAINTEXT", Host: "h", Port: 1}}, nil)
 		if !errors.Is(err, c.is) || !strings.HasPrefix(err.Error(), "connecting to PLAINTEXT://h:1: asking for its versions: ") {
 			t.Errorf("%s: %v, want %v", name, err, c.is)
 		}

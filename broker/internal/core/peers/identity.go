@@ -21,8 +21,7 @@ const (
 // identify checks that a broker without identityVersion, such as Apache Kafka on ZooKeeper, is the expected one. It
 // must follow the login. Only a response that contradicts the expectation counts, so that a missing API or ACL cannot
 // stop a cluster.
-func (c *Conn) identify(ctx context.Context) error {
-	peer := dialing.Expected(ctx)
+func (c *Conn) identify(ctx context.Context, peer *dialing.Peer) error {
 	if peer == nil || c.versions[keyAPIVersions].high >= identityVersion {
 		return nil
 	}

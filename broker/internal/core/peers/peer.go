@@ -83,7 +83,7 @@ func (p *peer) take() work {
 func (p *peer) connect() bool {
 	for p.conn == nil || p.conn.Broken() {
 		dialer := &p.announcer.conf.Dialer
-		conn, err := dialer.Dial(dialer.Shared.Expect(p.ctx, p.broker.ID), p.endpoints())
+		conn, err := dialer.Dial(p.ctx, p.endpoints(), dialer.Shared.Expect(p.broker.ID))
 		if err == nil {
 			p.conn = conn
 			break

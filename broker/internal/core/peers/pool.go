@@ -77,7 +77,7 @@ func (p *Pool) conn(ctx context.Context, id int32) (*Conn, error) {
 	if c != nil {
 		_ = c.Close()
 	}
-	if c, err = p.dialer.Dial(p.dialer.Shared.Expect(ctx, id), broker.Endpoints); err != nil {
+	if c, err = p.dialer.Dial(ctx, broker.Endpoints, p.dialer.Shared.Expect(id)); err != nil {
 		return nil, err
 	}
 	return c, p.keep(s, id, c, broker.Epoch)

@@ -82,7 +82,7 @@ func (s *Security) Secure(
 	if s == nil {
 		return plain, time.Time{}, nil
 	}
-	c, err := (&Dialer{ClientID: clientID, Security: s}).open(ctx, plain, address)
+	c, err := (&Dialer{ClientID: clientID, Security: s}).open(ctx, plain, address, nil)
 	if err != nil {
 		return nil, time.Time{}, err
 	}

@@ -7,6 +7,7 @@ import (
 	"strconv"
 	"time"
 
+	"gregor/broker/internal/core/dialing"
 	"gregor/internal/meta"
 )
 
@@ -21,16 +22,16 @@ const (
 func addressOf(e meta.Endpoint) string { return net.JoinHostPort(e.Host, strconv.Itoa(int(e.Port))) }
 
 // dialShared gets a connection from d.Shared.
-func (d *Dialer) dialShared(ctx context.Context, e meta.Endpoint) (*Conn, error) {
+func (d *Dialer) dialShared(ctx context.Context, e meta.Endpoint, peer *dialing.Peer) (*Conn, error) {
 	dialer := *d // the attempt may outlive this call
-	connect := func(ctx context.Context) (*Conn, error) { return dialer.connect(ctx, e) }
+	connect := func(ctx context.Context) (*Conn, error) { return dialer.connect(ctx, e, peer) }
 	for {
 		c, reused, err := d.Shared.Get(ctx, addressOf(e), connect)
 		if !reused {
 			return c, err
 		}
 		d.configure(c)
-		if c.stillWorks(ctx) {
+		if c.stillWorks(ctx, peer) {
 			return c, nil
 		}
 		_ = c.Close()
@@ -49,10 +50,10 @@ func (d *Dialer) configure(c *Conn) {
 	c.highest = d.Highest
 }
 
-func (c *Conn) stillWorks(ctx context.Context) bool {
+func (c *Conn) stillWorks(ctx context.Context, peer *dialing.Peer) bool {
 	ctx, cancel := context.WithTimeout(ctx, recheckTimeout)
 	defer cancel()
-	return c.askVersions(ctx) == nil && c.identify(ctx) == nil // it may have been made for another node
+	return c.askVersions(ctx, peer) == nil && c.identify(ctx, peer) == nil // it may have been made for another node
 }
 
 // withGrace returns a context that ends late enough after abandon for a parked fetch to be answered.

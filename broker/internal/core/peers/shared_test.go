@@ -34,7 +34,7 @@ func TestAbandonedAttemptServesTheNextDialUnlessItHasEnded(t *testing.T) {
 			f.idle = idle
 			d, at := behindSlowProxy(t, f)
 			d.Timeout = time.Second
-			if _, err := d.Dial(t.Context(), at); err == nil {
+			if _, err := d.Dial(t.Context(), at, nil); err == nil {
 				t.Fatal("the dial has outlasted its timeout")
 			}
 			<-time.After(2 * proxyDelay)

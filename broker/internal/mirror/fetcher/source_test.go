@@ -66,7 +66,7 @@ func (s *mockSource) dial(_ *link.Source, ctx context.Context, _ string) (*peers
 		go s.serve(server)
 		return client, nil
 	}}
-	return d.Dial(ctx, []meta.Endpoint{{Listener: "PLAINTEXT", Protocol: "PLAINTEXT", Host: "source", Port: 1}})
+	return d.Dial(ctx, []meta.Endpoint{{Listener: "PLAINTEXT", Protocol: "PLAINTEXT", Host: "source", Port: 1}}, nil)
 }
 
 // hangUp is called with mu held.

@@ -94,7 +94,7 @@ func (s *Source) Dial(ctx context.Context, address string) (*peers.Conn, error) 
 	endpoint.Listener = endpoint.Protocol
 	ctx, cancel := context.WithTimeout(ctx, dialTimeout)
 	defer cancel()
-	conn, err := s.dialer.Dial(ctx, []meta.Endpoint{endpoint})
+	conn, err := s.dialer.Dial(ctx, []meta.Endpoint{endpoint}, nil)
 	if err != nil {
 		return nil, s.explain(endpoint, err)
 	}

@@ -115,7 +115,7 @@ func (s *trialServer) connectOnce(ctx context.Context, host string, security *pe
 			return new(net.Dialer).DialContext(ctx, network, s.address.String())
 		},
 	}
-	conn, err := dialer.Dial(ctx, []meta.Endpoint{{Protocol: security.Protocol(), Host: host}})
+	conn, err := dialer.Dial(ctx, []meta.Endpoint{{Protocol: security.Protocol(), Host: host}}, nil)
 	if err == nil {
 		_ = conn.Close() // no request is in flight
 	}

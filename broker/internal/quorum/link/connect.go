@@ -49,7 +49,7 @@ func connect(ctx context.Context, dialer peers.Dialer, address string) (*peers.C
 
 func greet(ctx context.Context, dialer peers.Dialer, at []meta.Endpoint) (*peers.Conn, error) {
 	dialer.Quorum = true
-	conn, err := dialer.Dial(ctx, at)
+	conn, err := dialer.Dial(ctx, at, nil)
 	if err != nil {
 		return nil, err
 	}
@@ -68,7 +68,7 @@ func greet(ctx context.Context, dialer peers.Dialer, at []meta.Endpoint) (*peers
 // unknown request without a word, as a node does that has just been killed.
 func lacksQuorum(ctx context.Context, dialer peers.Dialer, at []meta.Endpoint) bool {
 	dialer.Timeout = probeTimeout
-	conn, err := dialer.Dial(ctx, at)
+	conn, err := dialer.Dial(ctx, at, nil)
 	if err != nil {
 		return false
 	}

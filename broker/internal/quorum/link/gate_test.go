@@ -94,7 +94,7 @@ func TestUsersBeforeAndAfterTheMetadata(t *testing.T) {
 	dialer.Quorum = true
 	endpoint := meta.Endpoint{Listener: dialer.Listener, Protocol: dialer.Listener, Host: "127.0.0.1"}
 	fmt.Sscanf(to.address, "127.0.0.1:%d", &endpoint.Port)
-	client, err := dialer.Dial(t.Context(), []meta.Endpoint{endpoint})
+	client, err := dialer.Dial(t.Context(), []meta.Endpoint{endpoint}, nil)
 	must(t, err)
 	defer client.Close()
 

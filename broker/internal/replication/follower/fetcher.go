@@ -283,7 +283,7 @@ func (f *fetcher) dial(ctx context.Context) (*peers.Conn, error) {
 	}
 	ctx, cancel := context.WithTimeout(ctx, connectTimeout)
 	defer cancel()
-	return f.Dialer.Dial(f.Dialer.Shared.Expect(ctx, f.id.leader), brokers.Brokers[i].Node.Endpoints)
+	return f.Dialer.Dial(ctx, brokers.Brokers[i].Node.Endpoints, f.Dialer.Shared.Expect(f.id.leader))
 }
 
 // hurryLeader asks the leader to respond to a parked request, until ctx ends. It may run on any goroutine. If it fails,

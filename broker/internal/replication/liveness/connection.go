@@ -95,7 +95,7 @@ func (m *Monitor) identify(ctx context.Context, w *watch, conn net.Conn) error {
 		DialContext: func(context.Context, string, string) (net.Conn, error) { return conn, nil },
 	}
 	at := meta.Endpoint{Protocol: dialer.Security.Protocol(), Host: w.host, Port: w.port}
-	_, err := dialer.Dial(m.conf.Expect(ctx, w.id), []meta.Endpoint{at})
+	_, err := dialer.Dial(ctx, []meta.Endpoint{at}, m.conf.Expect(w.id))
 	return err
 }
 

@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"gregor/broker/internal/core/cluster"
+	"gregor/broker/internal/core/dialing"
 	"gregor/broker/internal/core/diskwatch"
 	"gregor/broker/internal/core/peers"
 	"gregor/broker/internal/replication/replica"
@@ -61,7 +62,7 @@ type Config struct {
 	// Dial opens a connection; nil means that of a net.Dialer.
 	Dial func(ctx context.Context, network, address string) (net.Conn, error)
 	// Expect is dialing.Pool.Expect. If it is nil, any broker at the address may answer the heartbeats.
-	Expect func(ctx context.Context, broker int32) context.Context
+	Expect func(broker int32) *dialing.Peer
 	Logger *slog.Logger
 }
 

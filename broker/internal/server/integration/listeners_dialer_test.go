@@ -166,7 +166,7 @@ func TestNothingIsSentToARevokedBroker(t *testing.T) {
 		node, err := meta.DecodeBroker(data)
 		brokertest.Must(t, err)
 		dialer := listenersOf(c.Brokers[0]).Dialer("test")
-		conn, err := dialer.Dial(t.Context(), node.Endpoints)
+		conn, err := dialer.Dial(t.Context(), node.Endpoints, nil)
 		brokertest.Must(t, err)
 		defer conn.Close()
 

@@ -77,7 +77,7 @@ func servedFrom(t testing.TB, from, to string, claimsToBeBroker bool) bool {
 			return (&net.Dialer{LocalAddr: &net.TCPAddr{IP: net.ParseIP(from)}}).DialContext(ctx, network, to)
 		},
 	}
-	conn, err := dialer.Dial(t.Context(), []meta.Endpoint{{Protocol: "PLAINTEXT"}})
+	conn, err := dialer.Dial(t.Context(), []meta.Endpoint{{Protocol: "PLAINTEXT"}}, nil)
 	if errors.Is(err, syscall.EADDRNOTAVAIL) {
 		t.Skipf("this machine lacks the address %s", from)
 	}

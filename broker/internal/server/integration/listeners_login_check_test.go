@@ -39,7 +39,7 @@ func TestAChangedPasswordShowsAsAStaleLogin(t *testing.T) {
 		setLogin("third")
 		b.AwaitStuck(problem.StaleLogin, "logs in with the previous one")
 		dialer := listenersOf(b).Dialer("test")
-		conn, err := dialer.Dial(t.Context(), listenersOf(b).Registered())
+		conn, err := dialer.Dial(t.Context(), listenersOf(b).Registered(), nil)
 		brokertest.Must(t, err)
 		conn.Close()
 		store("third")

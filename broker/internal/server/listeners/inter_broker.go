@@ -167,7 +167,7 @@ func (s *Set) dialWhenReady(ctx context.Context, other *cluster.Broker) (*peers.
 	dialer := s.Dialer(self)
 	dialer.Shared = nil // this check runs once, so no retry would use a late connection
 	for {
-		conn, err := dialer.Dial(s.attempts.Expect(ctx, other.ID), other.Node.Endpoints)
+		conn, err := dialer.Dial(ctx, other.Node.Endpoints, s.attempts.Expect(other.ID))
 		if err == nil || errors.Is(err, peers.ErrAuthentication) {
 			return conn, err
 		}

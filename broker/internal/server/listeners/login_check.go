@@ -71,7 +71,7 @@ func (c *loginCheck) dial(ctx context.Context) error {
 	dialer.Timeout = loginInterval
 	dialer.Shared = nil // only a new connection tries the current credentials
 	other := &brokers[c.turn%len(brokers)]
-	conn, err := dialer.Dial(c.set.attempts.Expect(ctx, other.ID), other.Node.Endpoints)
+	conn, err := dialer.Dial(ctx, other.Node.Endpoints, c.set.attempts.Expect(other.ID))
 	if err == nil {
 		_ = conn.Close() // no request is in flight
 	}

@@ -77,7 +77,7 @@ func ask[R kmsg.Response](ctx context.Context, s *session, id int32, timeout tim
 		var err error
 		ip := s.network.Address(hostName(id))
 		at := meta.Endpoint{Listener: "PLAINTEXT", Protocol: "PLAINTEXT", Host: ip.String(), Port: port}
-		if conn, err = s.dialer.Dial(ctx, []meta.Endpoint{at}); err != nil {
+		if conn, err = s.dialer.Dial(ctx, []meta.Endpoint{at}, nil); err != nil {
 			return none, fmt.Errorf("%s: %w", hostName(id), err)
 		}
 		s.conns[id] = conn

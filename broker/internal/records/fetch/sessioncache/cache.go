@@ -37,24 +37,9 @@ type Cache struct {
 	ended      []*session // removed and not in use; see unlock
 }
 
-// Stats are the numbers of a cache.
-type Stats struct {
-	Sessions   int
-	Partitions int
-	// Evicted counts sessions that gave their slot to another.
-	Evicted uint64
-}
-
 // New makes a cache for a number of sessions (max.incremental.fetch.session.cache.slots). With none every fetch is a full one.
 func New(slots int) *Cache {
 	return &Cache{slots: slots, maxPartitions: slots * partitionsPerSlot, sessions: map[int32]*session{}, byUse: list.New()}
-}
-
-// Stats returns the present numbers.
-func (c *Cache) Stats() Stats {
-	c.mu.Lock()
-	defer c.mu.Unlock()
-	return Stats{Sessions: len(c.sessions), Partitions: c.partitions, Evicted: c.evicted}
 }
 
 // Begin starts a user's request of any version; below v7 there are no sessions. The sessions of other users do not

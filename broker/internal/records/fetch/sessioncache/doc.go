@@ -8,7 +8,7 @@
 //
 // The caller may set aside a partition that has nothing to tell, with a Watch for its next change. Later requests then
 // do no work for it until they name it or the caller recalls it, and it returns to the place in the order that it would
-// have had. The public package fetchsession offers the cache without that.
+// have had.
 //
 // A session serves one request at a time, which is what clients do: they send the next epoch after the answer to the
 // last. A request for a session that is in use gets ErrEpoch, as if its epoch were wrong, and the client starts again

@@ -1,0 +1,16 @@
+package sessioncache
+
+// Stats are the numbers of a cache.
+type Stats struct {
+	Sessions   int
+	Partitions int
+	// Evicted counts sessions that gave their slot to another.
+	Evicted uint64
+}
+
+// Stats returns the present numbers.
+func (c *Cache) Stats() Stats {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	return Stats{Sessions: len(c.sessions), Partitions: c.partitions, Evicted: c.evicted}
+}
