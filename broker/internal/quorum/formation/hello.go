@@ -25,7 +25,7 @@ type hello struct {
 	Process string // random, and new at every start
 	Address string
 	List    []string
-	// Listener is its inter-broker listener, and LeaderListener that of Leader. Both are empty from earlier releases.
+	// Listener is its inter-broker listener, and LeaderListener that of Leader.
 	Listener, LeaderListener string
 
 	Node       int32  // -1 if it has no id yet
@@ -49,7 +49,7 @@ type hello struct {
 	Copied  bool       // the directory is a copy, and the node has not caught up since
 	// Unproven says that it runs only because all voters have answered, and has not caught up since.
 	Unproven bool
-	// History is zero from earlier releases. Only a leader sends its leaderships.
+	// History has leaderships only if it leads.
 	History rpc.History
 	// Diverged is why it follows no leader, if it has committed entries that a leader lacked.
 	Diverged string
@@ -69,7 +69,6 @@ type answer struct {
 type greeting struct {
 	// Fellow is the sender's address, if its quorum has a member at the receiver's.
 	Fellow string
-	// Sender is zero from earlier releases.
 	Sender location `json:",omitzero"`
 }
 

@@ -14,7 +14,7 @@ import (
 type Application struct {
 	Process   string // tells this run of the node from all others
 	Address   string
-	Listener  string // at Address; empty from earlier releases
+	Listener  string // at Address
 	Directory string // of the member that it will be
 	Node      int32  // -1 if the leader is to choose
 	// Position is the id that it prefers if the leader chooses, and Reserved are those that other nodes will ask for.
@@ -28,7 +28,7 @@ type Application struct {
 type CheckIn struct {
 	Process  string
 	Address  string
-	Listener string // at Address; empty from earlier releases
+	Listener string // at Address
 	Member   rpc.Member
 	// LastIndex is the end of its log. It is compared only if Stopped says that the log cannot grow meanwhile.
 	LastIndex uint64

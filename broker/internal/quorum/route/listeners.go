@@ -50,7 +50,7 @@ func (l *Listeners) At(ctx context.Context, address string) string {
 	return cmp.Or(name, l.own)
 }
 
-// Declare notes what a node says of its own listener. Earlier releases give no name.
+// Declare notes what a node says of its own listener.
 func (l *Listeners) Declare(address, name string) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
@@ -61,7 +61,7 @@ func (l *Listeners) Declare(address, name string) {
 func (l *Listeners) Assume(address, name string) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	l.assumed[address] = cmp.Or(name, l.assumed[address])
+	l.assumed[address] = name
 }
 
 // Load assumes the listeners in the node's stored copy of the metadata, which may be nil.

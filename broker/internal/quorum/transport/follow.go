@@ -24,7 +24,7 @@ type Log interface {
 }
 
 // appendRequest adds to raft's request what lets a follower compare its history with the leader's, once for each
-// leadership. Earlier releases neither send nor read these fields.
+// leadership.
 type appendRequest struct {
 	raft.AppendEntriesRequest
 	Leadership string       `json:",omitempty"` // its id
@@ -122,15 +122,11 @@ func (t *Transport) skipSnapshotted(req *raft.AppendEntriesRequest) {
 func (t *Transport) install(ctx context.Context, m *snapshotMessage, data io.Reader) (any, error) {
 	req := m.Request
 	last := rpc.Position{Term: req.LastLogTerm, Index: req.LastLogIndex}
-	if err := t.checkLeader(req.RPCHeader, req.Term, m.History, last); err != nil {
+	if err := t.checkLeader(req.RPCHeader, req.Term, &m.History, last); err != nil {
 		return nil, err
 	}
 	if _, applied := t.config.Log.Applied(); applied == 0 || last.Index > applied {
-		var leaderships []rpc.Leadership
-		if m.History != nil {
-			leaderships = m.History.Leaderships
-		}
-		t.config.Log.ExpectSnapshot(last.Index, leaderships)
+		t.config.Log.ExpectSnapshot(last.Index, m.History.Leaderships)
 		return t.deliver(ctx, raft.RPC{Command: req, Reader: data}, nil)
 	}
 	heartbeat := &raft.AppendEntriesRequest{RPCHeader: req.RPCHeader, Term: req.Term}
@@ -150,7 +146,7 @@ func (t *Transport) checkCandidate(term, index uint64) error {
 	return nil
 }
 
-// timeoutNowRequest adds the leader's term, which raft's request lacks. It is zero from an earlier release.
+// timeoutNowRequest adds the leader's term, which raft's request lacks.
 type timeoutNowRequest struct {
 	raft.TimeoutNowRequest
 	Term uint64
@@ -158,7 +154,7 @@ type timeoutNowRequest struct {
 
 // serveTimeoutNow rejects a request that arrives late. Raft would obey it, and depose the leader of a later term.
 func (t *Transport) serveTimeoutNow(ctx context.Context, req *timeoutNowRequest) (any, error) {
-	if term := t.config.Log.History().Term; req.Term != 0 && req.Term < term {
+	if term := t.config.Log.History().Term; req.Term < term {
 		return nil, fmt.Errorf("the handover is from term %d, and this node is in term %d", req.Term, term)
 	}
 	return t.deliver(ctx, raft.RPC{Command: &req.TimeoutNowRequest}, nil)

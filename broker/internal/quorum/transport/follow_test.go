@@ -38,7 +38,7 @@ func (l termLog) history(term uint64, committed int) rpc.History {
 	return h
 }
 
-// request returns what a leader of an earlier release sends to a follower that it believes to have known entries.
+// request returns what a leader without an id sends to a follower that it believes to have known entries.
 func (l termLog) request(known int) *appendRequest {
 	req := &appendRequest{AppendEntriesRequest: raft.AppendEntriesRequest{
 		Term: l.last().Term, PrevLogEntry: uint64(known), PrevLogTerm: l[known-1],
@@ -59,8 +59,8 @@ type followerLog struct {
 func (l *followerLog) History() rpc.History { return l.history }
 func (l *followerLog) Diverged(error)       { l.stopped = true }
 
-// A leader of an earlier release sends no history, so only the terms of its entries show that it lacks committed ones.
-// Raft would overwrite those.
+// If a request comes without a history, only the terms of its entries show that the leader lacks committed ones. Raft
+// would overwrite those.
 func TestFollowerKeepsCommittedEntriesFromALeaderWithoutAHistory(t *testing.T) {
 	for _, own := range allLogs() {
 		for _, leader := range allLogs() {

@@ -25,7 +25,7 @@ type snapshotMessage struct {
 	Offset   int64
 	Data     []byte                       `json:",omitempty"`
 	Request  *raft.InstallSnapshotRequest `json:",omitempty"`
-	History  *rpc.History                 `json:",omitempty"` // comes with Request, except from earlier releases
+	History  rpc.History                  `json:",omitzero"` // comes with Request
 }
 
 // InstallSnapshot implements raft.Transport. After a failure, it returns once another attempt is worth making.
@@ -59,7 +59,7 @@ func (t *Transport) sendSnapshot(
 			return err
 		}
 	}
-	m.Data, m.Request, m.History = nil, req, &history
+	m.Data, m.Request, m.History = nil, req, history
 	return t.call(to, rpc.InstallSnapshot, t.writeTimeout(req.Size), m, resp)
 }
 
