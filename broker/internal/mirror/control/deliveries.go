@@ -138,25 +138,15 @@ func (c *comparison) lacksDeliveries(topic string) {
 
 // compareDeliveries names the topics that deliver, where copyDeliveries does not run.
 func (c *comparison) compareDeliveries(ctx context.Context) error {
-	carried := c.definition.carries(inventory.Deliveries)
-	if carried && !c.planning {
+	if c.definition.carries(inventory.Deliveries) {
 		return nil
 	}
 	if isGregor, err := c.client.IsGregor(ctx); !isGregor {
 		return err
 	}
-	if carried {
-		if _, err := c.client.Deliveries(ctx); !errors.Is(err, peers.ErrUnsupported) {
-			return err
-		}
-	}
 	settings, err := c.client.Settings(ctx, c.names, []string{topickey.DeliverTo})
 	for name, s := range settings {
-		switch {
-		case s.Values[topickey.DeliverTo] == "":
-		case carried:
-			c.lacksDeliveries(name)
-		default:
+		if s.Values[topickey.DeliverTo] != "" {
 			c.notCarried(name, "the records that wait in these topics would not be delivered here")
 		}
 	}

@@ -67,7 +67,7 @@ func (r *round) nameLeftoverGroups(ctx context.Context) {
 		}
 		return
 	}
-	replies, _ := askAll(ctx, r.Self(), readersQuestion, r.names, r.manager.localReaders) // an older broker cannot tell
+	replies, _ := askAll(ctx, r.Self(), readersQuestion, r.names, r.manager.localReaders) // a notice may be incomplete
 	for _, reply := range replies {
 		for _, here := range reply.Value {
 			unmarked := here.Share || r.adopts(r.definition, here.Topic)

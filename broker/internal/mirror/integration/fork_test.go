@@ -86,7 +86,7 @@ func TestEachMirrorInAChainForgetsProducersWithoutAMarker(t *testing.T) {
 	})
 }
 
-func TestAStopWritesTheMarkerForAnOlderBroker(t *testing.T) {
+func TestAStopWritesTheMarkerForABrokerWithoutForks(t *testing.T) {
 	brokertest.Run(t, func(t testing.TB) {
 		source, mirror := start(t), sideOf(brokertest.NewCluster(t, 1).OnZooKeeper().StartAll().Brokers[0])
 		source.fill("t")
@@ -96,7 +96,7 @@ func TestAStopWritesTheMarkerForAnOlderBroker(t *testing.T) {
 		mirror.failOver()
 		mirror.awaitEnd("t", 4)
 		if forks, set := mirror.broker.Topic("t").Overrides()[topickey.MirrorForks]; set {
-			t.Errorf("the older broker would not accept the forks %q", forks)
+			t.Errorf("that broker would not accept the forks %q", forks)
 		}
 	})
 }

@@ -8,7 +8,7 @@ import (
 	"gregor/internal/meta"
 )
 
-// GapsPath has the result of the last comparison. It is no node of its own, so that an older gregor can delete the link.
+// GapsPath has the result of the last comparison. It is the node whose children are the records of the topics.
 func GapsPath(link string) string { return TopicsPath(link) }
 
 // ReadGaps returns nil if no comparison is stored.

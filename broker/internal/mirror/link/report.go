@@ -16,7 +16,7 @@ type PartitionReport struct {
 	SourceEnd     int64 `json:"source_end"` // the source's high watermark when it last responded
 	End           int64 `json:"end"`        // of the local log
 	HighWatermark int64 `json:"high_watermark"`
-	LastStable    int64 `json:"last_stable,omitempty"` // 0 from an older broker
+	LastStable    int64 `json:"last_stable,omitempty"`
 	LagMs         int64 `json:"lag_ms,omitempty"`
 	Skipped       int64 `json:"skipped,omitempty"` // offsets that the source deleted before they were copied
 	// OpenTransaction says that the local log has a transaction without its marker.

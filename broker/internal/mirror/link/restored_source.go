@@ -31,9 +31,6 @@ func Continues(ctx context.Context, conn *peers.Conn, id string) (continues bool
 		return false, err
 	}
 	resp := response.(*protocol.QuestionResponse)
-	if resp.ErrorCode == kerr.UnsupportedVersion.Code { // an older release
-		return false, nil
-	}
 	if err := kerr.ErrorForCode(resp.ErrorCode); err != nil {
 		return false, fmt.Errorf("the source has a new cluster id, and does not tell whether it was restored: %w", err)
 	}

@@ -75,8 +75,7 @@ func (t Topic) String() string {
 	return value
 }
 
-// Store puts the state into a topic's keys. A mirror is also closed by the key that earlier releases obey, so that none
-// of them writes to it.
+// Store puts the state into a topic's keys. A mirror is also closed, so that nothing but its link writes to it.
 func (t Topic) Store(keys map[string]string) {
 	if t.State == mirrorapi.Promoted {
 		delete(keys, topickey.Mirror)

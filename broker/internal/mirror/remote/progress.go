@@ -54,9 +54,6 @@ func (c *Client) shareStarts(ctx context.Context, broker int32, id string) ([]pr
 	if err != nil || len(finished) == 0 {
 		return shares, err
 	}
-	if isGregor, err := c.IsGregor(ctx); isGregor || err != nil {
-		return shares, err
-	}
 	var names []string
 	for _, i := range finished {
 		names = append(names, shares[i].Topic)

@@ -11,7 +11,7 @@ import (
 	"gregor/internal/protocol"
 )
 
-// IsGregor reports whether the source takes gregor's own questions. An older release may not know all of them.
+// IsGregor reports whether the source takes gregor's own questions.
 func (c *Client) IsGregor(ctx context.Context) (bool, error) {
 	ctx, cancel := context.WithTimeout(ctx, requestTimeout)
 	defer cancel()

@@ -13,7 +13,7 @@ import (
 const prepareCommit = "PrepareCommit"
 
 // ListCommitting is Committing with the requests of Kafka 3.0. Without saying so, those leave out the transactions that
-// the link's user may not describe, and those that have no coordinator. An older source shows none.
+// the link's user may not describe, and those that have no coordinator. A source before that release shows none.
 func (c *Client) ListCommitting(ctx context.Context) (map[string]bool, error) {
 	topics := map[string]bool{}
 	err := c.eachBroker(func(broker int32, merge func(func())) error {
