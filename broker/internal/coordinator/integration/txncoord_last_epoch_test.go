@@ -3,7 +3,6 @@ package integration_test
 import (
 	"encoding/hex"
 	"fmt"
-	"math"
 	"os"
 	"strings"
 	"testing"
@@ -285,27 +284,4 @@ func TestDroppedMarkerIsRecoveredFromAnotherBroker(t *testing.T) {
 			return nil
 		})
 	})
-}
-
-// During an upgrade, the coordinator may still run release 0.6.
-func TestMarkerWithOverflowedEpoch(t *testing.T) {
-	for _, commit := range []bool{true, false} {
-		brokertest.Subtest(t, fmt.Sprint("commit=", commit), func(t testing.TB) {
-			b, c := brokertest.StartTxns(t, t.TempDir(), lastEpochSettings()...)
-			leaveOpen(b, "out", batch.Producer{ID: 7, Epoch: protocol.HighestEpoch})
-			send := func(epoch int16, version int8, commit bool) int16 {
-				r := kafkatest.MarkerRequest("out", 7, epoch, 0, commit)
-				r.Markers[0].TransactionVersion = version
-				return kafkatest.Do[*kmsg.WriteTxnMarkersResponse](c, 2, r).Markers[0].Topics[0].Partitions[0].ErrorCode
-			}
-			kafkatest.WantCode(t, "a later commit", send(math.MinInt16+1, 2, true), kerr.InvalidProducerEpoch)
-			kafkatest.WantCode(t, "a later commit of version 1", send(math.MinInt16, 1, true), kerr.InvalidProducerEpoch)
-			kafkatest.WantCode(t, "its marker", send(math.MinInt16, 2, commit), nil)
-			wantAborted := 1
-			if commit {
-				wantAborted = 0
-			}
-			awaitOutcome(b, "out", 2, wantAborted)
-		})
-	}
 }

@@ -62,7 +62,7 @@ func (o outcomes) add(producerID int64, commit bool) {
 func isOverflowedCommit(epoch, version int16) bool { return epoch == math.MinInt16 && version >= 2 }
 
 // withoutOverflow gives the highest epoch to a marker whose epoch has overflowed. Such a marker comes from a decision
-// that an older release has stored, or from a coordinator that still runs one. Epoch -1 means no producer.
+// that a release up to 0.6 has stored. Epoch -1 means no producer.
 func withoutOverflow(m producer.Marker) producer.Marker {
 	if (!m.Commit && m.Epoch < -1) || isOverflowedCommit(m.Epoch, m.Version) {
 		m.Epoch = protocol.HighestEpoch

@@ -30,7 +30,7 @@ import (
 const (
 	// firstQuestion lets one question cover all partitions of an election.
 	firstQuestion = 100 * time.Millisecond
-	// lastQuestion limits the delay between two questions, as when the coordinator has not been upgraded yet.
+	// lastQuestion limits the delay between two questions, as when the coordinator runs release 0.7.
 	lastQuestion = 10 * time.Second
 	// holdLimit is how long a producer is held back if its coordinator does not answer.
 	holdLimit = 30 * time.Second

@@ -91,7 +91,7 @@ func markersRequest(markers []remoteMarker) *kmsg.WriteTxnMarkersRequest {
 			one.CoordinatorEpoch, one.Committed = m.CoordinatorEpoch, m.Commit
 			one.TransactionVersion = int8(m.Version)
 			if m.Epoch == protocol.HighestEpoch {
-				// The transaction may have this epoch too, which leaders of older releases reject from version 2 on.
+				// The transaction may have this epoch too, which version 2 rules out (KIP-890).
 				one.TransactionVersion = min(one.TransactionVersion, 1)
 			}
 			req.Markers = append(req.Markers, one)

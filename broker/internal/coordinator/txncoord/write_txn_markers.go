@@ -53,7 +53,7 @@ func (c *Coordinator) handleWriteTxnMarkers(_ context.Context, req api.Request) 
 			Commit: in.Committed, Version: int16(in.TransactionVersion),
 		}
 		for j := range in.Topics {
-			c.markTopic(withoutOverflow(m), &in.Topics[j], &out.Topics[j], p, denied)
+			c.markTopic(m, &in.Topics[j], &out.Topics[j], p, denied)
 		}
 	}
 	now := time.Now()
