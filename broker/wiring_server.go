@@ -137,7 +137,7 @@ func (b *instance) followSettings() {
 // startServer serves the requests for configurations, quotas and discovery.
 func (b *instance) startServer(ctx context.Context, s *services) error {
 	if b.conf.InCluster() {
-		s.server.brokerFeatures = features.NewBrokers(b.store.Controller, b.store.Tree, b.replicas.Catalog(), b.logger)
+		s.server.brokerFeatures = features.NewBrokers(b.store.Controller, b.replicas.Catalog(), b.logger)
 		s.server.featureLevels.SetBrokers(s.server.brokerFeatures)
 		queue := s.server.admission
 		b.checks.Add(func() []problem.Problem { return queue.Problems(b.store.NodeID) })

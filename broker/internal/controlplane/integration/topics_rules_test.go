@@ -114,7 +114,7 @@ func tryChecks(t testing.TB, s settingPaths) {
 		{"gregor.deliver.to absent gregor.deliver.after.ms 1", "does not exist", "not a mirror of the same link"},
 		{validationKey + " true errors.deadletterqueue.group.enable true", "any dead letter", "any dead letter"},
 		{tieredKey + " true gregor.key.index true", "remove gregor.key.index", "remove gregor.key.index"},
-		{tieredKey + " true local.retention.ms -1", "must not be -1", "broker 7 cannot hold a tiered mirror"},
+		{tieredKey + " true local.retention.ms -1", "must not be -1", "broker 7 cannot hold the tiered topic"},
 	} {
 		keys := strings.Fields(row.keys)
 		wantRefusal(t, "create with "+row.keys, s.create("new", keys), row.user)
@@ -145,8 +145,7 @@ func tryCapabilities(t testing.TB, s settingPaths, lacking, state string) {
 		{config.StrategiesCapability, "gregor.value.subject.name.strategy RecordNameStrategy", all, older},
 		{config.BackupCapability, "gregor.backup.enable false", all, older},
 		{config.RetentionGroupsCapability, "gregor.retention.groups workers", all, "would delete unfinished records"},
-		{config.TieredCapability, tieredKey + " true", "create alter", "broker 7 cannot hold the tiered topic"},
-		{config.TieredMirrorCapability, tieredKey + " true", "alter-mirror link", "broker 7 cannot hold a tiered mirror"},
+		{config.TieredCapability, tieredKey + " true", all + " alter-mirror", "broker 7 cannot hold the tiered topic"},
 	} {
 		keys, want := strings.Fields(row.keys), ""
 		if row.capability == lacking {

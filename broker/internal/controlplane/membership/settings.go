@@ -44,7 +44,7 @@ func (m *Member) CatchUpFeatures(ctx context.Context) error {
 // followSettings applies the current configurations and starts to follow their changes.
 func (m *Member) followSettings(ctx context.Context) error {
 	err := watchAll(m.configEvents, meta.ConfigChangesPath, m.settings.FeaturesPath, meta.BrokersPath,
-		m.settings.CapablePath, metanode.KnownBrokersPath)
+		m.settings.CapablePath)
 	if err != nil {
 		return err
 	}
@@ -74,7 +74,7 @@ func (m *Member) handleConfigEvent(ctx context.Context, path string) error {
 			return err
 		}
 		return metanode.RecordBrokers(ctx, m.tree, m.control.Brokers)
-	case m.settings.CapablePath, metanode.KnownBrokersPath:
+	case m.settings.CapablePath:
 		return m.settings.RefreshBrokers(ctx)
 	}
 	// A notification can come before watchSession has woken, and may be the only one left of those that were missed.

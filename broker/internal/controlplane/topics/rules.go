@@ -63,8 +63,7 @@ func rules() []rule {
 		},
 	}, declaredRules(), []rule{
 		{name: config.TieringRule, check: (*Admin).checkTiering},
-		{capability: config.TieredCapability, needed: startsTieredTopic, refusal: cannotTierTopic},
-		{capability: config.TieredMirrorCapability, needed: startsTieredMirror, refusal: cannotTierMirror},
+		{capability: config.TieredCapability, needed: startsTiering, refusal: cannotTierTopic},
 		{name: config.FormatRule, check: (*Admin).checkFormat},
 	})
 }

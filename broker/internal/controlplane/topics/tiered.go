@@ -18,12 +18,6 @@ func startsTiering(c *change) bool {
 	return c.next.RemoteStorageEnable && !c.previous.RemoteStorageEnable
 }
 
-func startsTieredTopic(c *change) bool { return startsTiering(c) && !startsTieredMirror(c) }
-
-func startsTieredMirror(c *change) bool {
-	return startsTiering(c) && (c.by == byLink || c.next.Mirror != "")
-}
-
 // checkTiering checks the next configuration of a topic that is tiered, or was.
 func (a *Admin) checkTiering(c *change) error {
 	if c.by == byLink {
@@ -141,10 +135,6 @@ func (a *Admin) checkTieredMoves(ctx context.Context, moves []meta.Reassignment)
 
 func cannotTierTopic(c *change, broker int32) error {
 	return cannotTier(kerr.InvalidConfig, broker, c.topic)
-}
-
-func cannotTierMirror(_ *change, broker int32) error {
-	return invalidConfig("broker %d cannot hold a tiered mirror: start it with this version and gregor.remote.url", broker)
 }
 
 func cannotTier(code *kerr.Error, broker int32, topic string) error {

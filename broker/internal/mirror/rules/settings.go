@@ -93,8 +93,8 @@ func (s Settings) liftRetention(keys map[string]string, refused map[string]error
 	}
 }
 
-// baseWithoutGroups is base for a cluster that refuses gregor.retention.groups, as it does until its last broker is
-// upgraded. That must not hold up the records or the other keys.
+// baseWithoutGroups is base for a cluster that refuses gregor.retention.groups, as it does beside Apache Kafka.
+// That must not hold up the records or the other keys.
 func (s Settings) baseWithoutGroups(local map[string]string, refused map[string]error, why error) map[string]string {
 	groups, ok := s.Source[topickey.RetentionGroups]
 	if ok && s.Copies(topickey.RetentionGroups) && groups != local[topickey.RetentionGroups] {

@@ -13,15 +13,14 @@ import (
 
 	"gregor/broker/internal/core/controller"
 	"gregor/broker/internal/core/kafkaerr"
-	"gregor/broker/internal/core/metanode"
 	"gregor/broker/internal/replication/replica"
 	"gregor/internal/meta"
 )
 
-// GroupProtocols is the capability that a broker registers if it has consumer groups and share groups.
+// GroupProtocols is the capability that a broker registers if it has consumer, share and streams groups.
 const GroupProtocols = "group-protocols"
 
-// StreamsGroups is the capability that a broker registers if it has streams groups.
+// StreamsGroups is registered with it, because releases 0.7 and 0.8 look for it before they allow streams groups.
 const StreamsGroups = "streams-groups"
 
 // CapablePath is the node whose keys are the ids of the brokers that had GroupProtocols when they last registered.
@@ -34,16 +33,14 @@ const CapablePath = "/gregor/" + GroupProtocols
 // So the restart of an Apache Kafka does not turn these groups on, and that of a gregor does not turn them off.
 type Brokers struct {
 	control *controller.Controller
-	tree    meta.Tree
 	catalog *replica.Catalog
 	logger  *slog.Logger
 
-	groups, streams atomic.Pointer[brokerSet] // nil before the first Refresh
+	current atomic.Pointer[brokerSet] // nil before the first Refresh
 }
 
-// brokerSet is what one Refresh found out about one capability.
+// brokerSet is what one Refresh found out.
 type brokerSet struct {
-	subject   string // what needs the capability, as the start of a sentence
 	live      map[int32]meta.BrokerNode
 	isCapable func(id int32) bool
 	// complete is set once every broker is known to be capable. A broker gets replicas only while it is registered, so
@@ -52,38 +49,28 @@ type brokerSet struct {
 }
 
 // NewBrokers returns a Brokers that knows nothing before its first Refresh.
-func NewBrokers(control *controller.Controller, tree meta.Tree, catalog *replica.Catalog, logger *slog.Logger) *Brokers {
-	return &Brokers{control: control, tree: tree, catalog: catalog, logger: logger}
+func NewBrokers(control *controller.Controller, catalog *replica.Catalog, logger *slog.Logger) *Brokers {
+	return &Brokers{control: control, catalog: catalog, logger: logger}
 }
 
-// Refresh reads the registrations and records them at CapablePath. It is called after each change of either or of
-// metanode.KnownBrokersPath, from one goroutine at a time. Every broker does so, because the controller may be an
-// Apache Kafka.
+// Refresh reads the registrations and records them at CapablePath. It is called after each change of either, from one
+// goroutine at a time. Every broker does so, because the controller may be an Apache Kafka.
 func (b *Brokers) Refresh(ctx context.Context) error {
 	return b.control.UpdateConfig(ctx, CapablePath, func(stored map[string]string, u controller.ConfigUpdate) error {
-		known, err := metanode.KnownBrokers(ctx, b.tree)
-		if err != nil {
-			return err
-		}
 		live, err := b.control.Brokers(ctx)
 		if err != nil {
 			return err
 		}
 		capable := maps.Clone(stored)
 		for id, node := range live {
-			known[id] = metanode.Registration{Capabilities: node.Capabilities}
 			if slices.Contains(node.Capabilities, GroupProtocols) {
 				capable[strconv.Itoa(int(id))] = "true"
 			} else {
 				delete(capable, strconv.Itoa(int(id)))
 			}
 		}
-		hasGroups := func(id int32) bool { return capable[strconv.Itoa(int(id))] != "" }
-		hasStreams := func(id int32) bool { return slices.Contains(known[id].Capabilities, StreamsGroups) }
-		b.apply(&b.groups, "the consumer protocol and share groups are now off",
-			&brokerSet{subject: "The consumer group protocol and share groups", live: live, isCapable: hasGroups})
-		b.apply(&b.streams, "streams groups are now off",
-			&brokerSet{subject: "Streams groups", live: live, isCapable: hasStreams})
+		isCapable := func(id int32) bool { return capable[strconv.Itoa(int(id))] != "" }
+		b.apply(&brokerSet{live: live, isCapable: isCapable})
 		if maps.Equal(capable, stored) {
 			return nil
 		}
@@ -91,20 +78,26 @@ func (b *Brokers) Refresh(ctx context.Context) error {
 	})
 }
 
-func (b *Brokers) apply(current *atomic.Pointer[brokerSet], warning string, next *brokerSet) {
-	err := next.check(b.catalog)
-	if before := current.Swap(next); before != nil && before.complete.Load() && err != nil {
-		b.logger.Warn(warning, "reason", *kafkaerr.Message(err))
+func (b *Brokers) apply(next *brokerSet) {
+	err := next.check(b.catalog, "The consumer group protocol, share groups and streams groups")
+	if before := b.current.Swap(next); before != nil && before.complete.Load() && err != nil {
+		b.logger.Warn("the consumer protocol, share groups and streams groups are now off",
+			"reason", *kafkaerr.Message(err))
 	}
 }
 
 // Check returns nil if every broker has consumer groups and share groups. Otherwise its error names one that has not.
-func (b *Brokers) Check() error { return b.groups.Load().check(b.catalog) }
+func (b *Brokers) Check() error {
+	return b.current.Load().check(b.catalog, "The consumer group protocol and share groups")
+}
 
 // CheckStreamsGroups is like Check for streams groups.
-func (b *Brokers) CheckStreamsGroups() error { return b.streams.Load().check(b.catalog) }
+func (b *Brokers) CheckStreamsGroups() error {
+	return b.current.Load().check(b.catalog, "Streams groups")
+}
 
-func (s *brokerSet) check(catalog *replica.Catalog) error {
+// check begins its error with subject, which names the groups that are off.
+func (s *brokerSet) check(catalog *replica.Catalog, subject string) error {
 	if s == nil {
 		return kafkaerr.New(kerr.CoordinatorLoadInProgress, "This broker has not yet read the list of brokers.")
 	}
@@ -113,7 +106,8 @@ func (s *brokerSet) check(catalog *replica.Catalog) error {
 	}
 	for _, id := range slices.Sorted(maps.Keys(s.live)) {
 		if !s.isCapable(id) {
-			return s.lacking(id, "is an Apache Kafka or an older gregor", "or reassign its partitions and stop it")
+			return errLacking(subject, id, "is an Apache Kafka or an older gregor",
+				"or reassign its partitions and stop it")
 		}
 	}
 	for _, topic := range catalog.All() {
@@ -122,7 +116,7 @@ func (s *brokerSet) check(catalog *replica.Catalog) error {
 				if !s.isCapable(id) {
 					why := fmt.Sprintf("is down, has a replica of topic %s, and last ran as an Apache Kafka or an older gregor",
 						topic.Name)
-					return s.lacking(id, why, "or reassign its partitions")
+					return errLacking(subject, id, why, "or reassign its partitions")
 				}
 			}
 		}
@@ -131,7 +125,7 @@ func (s *brokerSet) check(catalog *replica.Catalog) error {
 	return nil
 }
 
-func (s *brokerSet) lacking(id int32, why, alternative string) error {
+func errLacking(subject string, id int32, why, alternative string) error {
 	return kafkaerr.New(kerr.UnsupportedVersion, "%s are off because broker %d %s. Run it with this version of gregor, "+
-		"%s. Until then, use group.protocol=classic.", s.subject, id, why, alternative)
+		"%s. Until then, use group.protocol=classic.", subject, id, why, alternative)
 }

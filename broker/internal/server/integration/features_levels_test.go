@@ -220,7 +220,7 @@ func TestFeaturesWithOneLevel(t *testing.T) {
 	}
 }
 
-func TestStreamsFeatureWaitsForAnOlderGregor(t *testing.T) {
+func TestStreamsFeatureWaitsForABrokerWithoutIt(t *testing.T) {
 	brokertest.Run(t, func(t testing.TB) {
 		cluster := brokertest.NewCluster(t, 3).OnZooKeeper().StartAll()
 		cluster.CreateTopic("t", []int32{0, 1, 2})
@@ -234,17 +234,17 @@ func TestStreamsFeatureWaitsForAnOlderGregor(t *testing.T) {
 			cluster.Brokers[1].Stop()
 			return isOn(cluster.StartWith(1, broker.Config{}).Dial())
 		}
-		older, _, err := b.Tree().Get(t.Context(), meta.BrokerPath(2))
+		lacking, _, err := b.Tree().Get(t.Context(), meta.BrokerPath(2))
 		if err != nil {
 			t.Fatal(err)
 		}
-		older = []byte(strings.Replace(string(older), features.StreamsGroups, "other", 1))
+		lacking = []byte(strings.Replace(string(lacking), features.GroupProtocols, "other", 1))
 		cluster.Brokers[2].Stop()
 		if !isOnAfterRestart() {
 			t.Error("off while a broker of this version is down")
 		}
 
-		b.Change(meta.CreateOp(meta.BrokerPath(2), older, meta.Ephemeral))
+		b.Change(meta.CreateOp(meta.BrokerPath(2), lacking, meta.Ephemeral))
 		waittest.For(t, func() bool {
 			known, _ := metanode.KnownBrokers(t.Context(), b.Tree())
 			return slices.Contains(known[2].Capabilities, "other") && !isOn(c)
@@ -253,7 +253,7 @@ func TestStreamsFeatureWaitsForAnOlderGregor(t *testing.T) {
 		kafkatest.WantCode(t, "upgrade", setLevel(c, features.StreamsVersion, 1, kafkatest.Upgrade), kerr.InvalidUpdateVersion)
 		b.Change(meta.DeleteOp(meta.BrokerPath(2), meta.AnyVersion))
 		if isOnAfterRestart() {
-			t.Error("on while the older broker is down")
+			t.Error("on while the broker without it is down")
 		}
 
 		cluster.Start(2)
