@@ -42,7 +42,7 @@ func TestCommandInTheFixOfRelease08(t *testing.T) {
 }
 
 func TestJSONAcrossReleases(t *testing.T) {
-	type older struct {
+	type brief struct {
 		Kind  string `json:"kind"`
 		Fails bool   `json:"fails"`
 		Text  string `json:"text"`
@@ -57,19 +57,13 @@ func TestJSONAcrossReleases(t *testing.T) {
 		Kind: problem.Kind{Name: "future", Impact: problem.WorkStalled, DataMissing: true}, Subject: problem.Broker(1),
 		Cause: "a", Detail: "b", Fix: "c", Command: "d", Fails: true,
 	}
-	var old older
-	if convert(future, &old); old != (older{"future", true, "a: b; c: d"}) {
-		t.Errorf("an older release reads %+v", old)
+	var read brief
+	if convert(future, &read); read != (brief{"future", true, "a: b; c: d"}) {
+		t.Errorf("a script reads %+v", read)
 	}
 	var got problem.Problem
 	if convert(future, &got); !reflect.DeepEqual(got, future) {
 		t.Errorf("got %#v", got)
-	}
-	if convert(old, &got); got.String() != old.Text || !got.Fails || got.Kind.Name != "future" {
-		t.Errorf("through an older broker: %#v", got)
-	}
-	if convert(older{Kind: "missing_offsets"}, &got); got.Kind != problem.MissingOffsets {
-		t.Errorf("from an older broker: %#v", got)
 	}
 }
 

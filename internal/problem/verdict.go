@@ -19,7 +19,7 @@ const (
 	ClusterStatus
 	// NodeStop asks whether all nodes run, and one that stops could return. The brokers judge their replicas themselves.
 	NodeStop
-	// NodeStopByMetadata is NodeStop if a broker is too old for that. Then all replicas must be in sync.
+	// NodeStopByMetadata is NodeStop if a broker runs Apache Kafka. Then all replicas must be in sync.
 	NodeStopByMetadata
 )
 

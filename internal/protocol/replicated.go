@@ -9,6 +9,6 @@ const CheckReplicated = Question[problem.Scope, Replicated]("health.replicated")
 type Replicated struct {
 	// Reasons has one for each broker on which the check fails.
 	Reasons []string `json:"reasons"`
-	// Incomplete means that a broker is too old to answer.
+	// Incomplete means that a broker runs Apache Kafka, which cannot answer.
 	Incomplete bool `json:"incomplete"`
 }

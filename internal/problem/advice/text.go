@@ -106,7 +106,7 @@ func (t Text) Offers(line Line) bool {
 	return false
 }
 
-// Texts keeps the commands of a value whose texts are plain strings, as they are for programs and older releases. It
+// Texts keeps the commands of a value whose texts are plain strings, as they are for programs, 0.7 and 0.8. It
 // has the pieces of each of those texts that has a command.
 type Texts [][]string
 

@@ -61,9 +61,6 @@ func TestEachKindIsOnEverySurfaceOnce(t *testing.T) {
 		if !strings.HasPrefix(replicated, "200") || strings.Contains(replicated, p.Cause) != p.Kind.Strict {
 			t.Errorf("with %s, a rollout is told %s", p.Kind.Name, replicated)
 		}
-		if told := clusterProblems(client, problem.Scope{}).Has(p.Kind); told != p.KnownToOlder() {
-			t.Errorf("an older gregor health is told of %s: %t", p.Kind.Name, told)
-		}
 	}
 }
 

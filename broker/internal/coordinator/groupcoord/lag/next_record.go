@@ -15,7 +15,7 @@ type NextRecord struct {
 	Known     bool
 	Exists    bool
 	Timestamp int64
-	// Offset is that of the record, or else how far the search has come. Release 0.5 does not send it.
+	// Offset is that of the record, or else how far the search has come.
 	Offset int64
 }
 

@@ -1,7 +1,6 @@
 package groupweb
 
 import (
-	"cmp"
 	"net/http"
 
 	"gregor/broker/internal/core/relay"
@@ -85,7 +84,7 @@ func (d groupData) ReasonOf(c *groupexplain.Consumer) string {
 	if c.Verdict == groupexplain.Healthy || c == d.Worst() {
 		return ""
 	}
-	return cmp.Or(c.Reason, c.Text) // an older gregor sends no reason
+	return c.Reason
 }
 
 func (p pages) group(w http.ResponseWriter, r *web.Request) (err error) {

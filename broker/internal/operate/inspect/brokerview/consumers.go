@@ -8,7 +8,6 @@ import (
 	"gregor/broker/internal/operate/inspect/txnview"
 	"gregor/internal/problem"
 	"gregor/internal/problem/advice"
-	"gregor/internal/protocol"
 )
 
 // maxListed is how many groups, and how many transactions, get a problem of their own.
@@ -85,9 +84,6 @@ func transactionProblems(held []txnview.Transaction) (all []problem.Problem) {
 			p.Kind = problem.HangingTransaction
 			p.Cause = "a hanging transaction that may have been committed holds back read_committed consumers"
 			p = p.WithFix("if it stays, commit or abort it as %s describes", explain)
-			if t.ProducerEpoch == protocol.HighestEpoch {
-				p = p.WithFix("upgrade all brokers. If it stays, commit or abort it as %s describes", explain)
-			}
 			p.Command = "" // an abort could discard committed records
 		}
 		all = append(all, p)

@@ -52,25 +52,16 @@ func (a *Reporter) answerFindings(_ context.Context, req api.Request, _ struct{}
 }
 
 // health returns the problems of the whole cluster, for a command that can reach only this broker.
-func (a *Reporter) health(ctx context.Context, req api.Request, scope problem.Scope) (problem.List, error) {
+func (a *Reporter) health(ctx context.Context, req api.Request, _ problem.Scope) (problem.List, error) {
 	p := a.placement(req)
-	var others []problem.Problem
-	if !scope.Local {
-		var err error
-		if others, err = askOthers(ctx, a.registry.Caller(req), p.Cluster); err != nil {
-			return nil, err
-		}
+	others, err := askOthers(ctx, a.registry.Caller(req), p.Cluster)
+	if err != nil {
+		return nil, err
 	}
+	own := visibleTo(req, append(a.Checks(), a.measured(req)...))
 	forming := a.Now().Sub(a.started) < formingTime && len(a.Catalog.Unsorted()) == 0
-	derived := p.Cluster.Problems().Where(func(p problem.Problem) bool {
-		return !scope.Local || p.Kind == problem.UnderMinISR
-	}).SeenByBroker(forming)
-	all := slices.Concat(visibleTo(req, append(a.Checks(), a.measured(req)...)), others,
-		clusterWide(req, append(derived, p.redundancyProblems()...)))
-	if !scope.All {
-		all = problem.List(all).Where(func(p problem.Problem) bool { return p.Fails || p.KnownToOlder() })
-	}
-	return problem.Join(all), nil
+	derived := append(p.Cluster.Problems().SeenByBroker(forming), p.redundancyProblems()...)
+	return problem.Join(own, others, clusterWide(req, derived)), nil
 }
 
 // askOthers adds the findings of the other brokers to view, and returns their problems.
@@ -85,17 +76,6 @@ func askOthers(ctx context.Context, c relay.Caller, view *problem.Cluster) (all 
 		r.Value.addTo(view, r.Broker)
 		all = append(all, r.Value.Problems...)
 	}
-	var older []int32
-	for _, s := range silent {
-		if s.Unsupported {
-			older = append(older, s.Broker)
-		}
-	}
-	local := func(int32) problem.Scope { return problem.Scope{Local: true} }
-	lists, silentOlder, err := relay.AskEach(ctx, c, older, askHealth, local)
-	for _, r := range lists {
-		all = append(all, r.Value...)
-	}
-	addSilent(view, append(silent, silentOlder...))
-	return all.OfAnotherBroker(), err
+	addSilent(view, silent)
+	return all.OfAnotherBroker(), nil
 }

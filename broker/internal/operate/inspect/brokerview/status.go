@@ -98,7 +98,7 @@ type LogDir struct {
 	// TotalBytes and FreeBytes are those of the file system, which other directories may share.
 	TotalBytes int64 `json:"total_bytes"`
 	FreeBytes  int64 `json:"free_bytes"`
-	// OtherBytes is what files other than the logs use on the file system. Older brokers leave it 0.
+	// OtherBytes is what files other than the logs use on the file system. Release 0.7 leaves it 0.
 	OtherBytes int64 `json:"other_bytes"`
 	// FullInMs is set only while the free space falls steadily.
 	FullInMs *int64 `json:"full_in_ms,omitempty"`
@@ -111,7 +111,7 @@ type WriteStop struct {
 	ResumeFreeBytes int64 `json:"resume_free_bytes"`
 	// LargestTopics lists those that the user may describe, with their sizes.
 	LargestTopics string `json:"largest_topics"`
-	// Fix names the steps that free enough space. Older brokers leave it empty.
+	// Fix names the steps that free enough space. Release 0.7 leaves it empty.
 	Fix string `json:"fix"`
 }
 

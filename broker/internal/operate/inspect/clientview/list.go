@@ -12,7 +12,7 @@ import (
 
 const askClients = relay.Question[Query, listing.Page[Client]]("clients.list")
 
-// Query selects a page of connections. An older gregor ignores Application and Principal.
+// Query selects a page of connections.
 type Query struct {
 	listing.Query
 	Application *string `json:"application,omitempty"` // as in Application.Name

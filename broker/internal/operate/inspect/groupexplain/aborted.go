@@ -86,7 +86,7 @@ func (c Config) skipAborted(ctx context.Context, caller relay.Caller, groups ...
 				p.of.aborted += *p.Records
 				p.Records, p.Millis = new(int64), new(int64)
 			default:
-				p.Next = new(max(next.Offset, *p.Offset))
+				p.Next = new(next.Offset)
 				p.Millis = known(p.of.since(next.Timestamp).Milliseconds(), next.Timestamp >= 0)
 			}
 		}

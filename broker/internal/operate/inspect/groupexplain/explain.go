@@ -68,8 +68,8 @@ func Register(r *relay.Registry, c Config) {
 		e.Coordinator = caller.Cluster().Self
 		return e, nil
 	})
-	relay.Answer(r, troubledLocal, func(ctx context.Context, req api.Request, q troubleQuery) ([]Trouble, error) {
-		return c.troubled(ctx, r.Caller(req), q), nil
+	relay.Answer(r, troubledLocal, func(ctx context.Context, req api.Request, _ troubleQuery) ([]Trouble, error) {
+		return c.troubled(ctx, r.Caller(req)), nil
 	})
 	relay.Answer(r, nextRecords, c.answerNextRecords)
 	relay.Answer(r, retentionQuestion, c.answerRetention)

@@ -19,6 +19,6 @@ const Inactive = "inactive"
 
 // troubleQuery asks for the groups that need attention.
 type troubleQuery struct {
-	// Notes includes those that are Inactive. Release 0.5 would show them as warnings.
+	// Notes is always true, or releases 0.7 and 0.8 leave out those that are Inactive.
 	Notes bool `json:"notes"`
 }

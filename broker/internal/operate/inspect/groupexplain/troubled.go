@@ -25,7 +25,7 @@ const (
 // troubled returns the groups of this broker that have a consumer that is gone, stuck or slow, or that do not settle.
 //
 // It first looks for suspects in memory and by the wait of each offset's next record. Only the suspects are judged.
-func (c Config) troubled(ctx context.Context, caller relay.Caller, q troubleQuery) []Trouble {
+func (c Config) troubled(ctx context.Context, caller relay.Caller) []Trouble {
 	suspects := c.suspects(ctx, caller.Request())
 	ctx, cancel := context.WithTimeout(ctx, searchTime)
 	defer cancel()
@@ -46,9 +46,6 @@ func (c Config) troubled(ctx context.Context, caller relay.Caller, q troubleQuer
 		} else if ok {
 			warnings = append(warnings, t)
 		}
-	}
-	if !q.Notes {
-		return warnings
 	}
 	return append(warnings, notes[:min(len(notes), maxNotes, MaxTroubled-len(warnings))]...)
 }

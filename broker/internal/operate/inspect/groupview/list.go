@@ -18,7 +18,7 @@ const MaxListedTopics = 10
 type Query struct {
 	listing.Query
 	Topic string `json:"topic,omitempty"` // only groups with an offset or an assignment in it
-	// TopicLag leaves other topics out of each row. An older gregor ignores it, which shows in Row.TopicCount.
+	// TopicLag leaves other topics out of each row.
 	TopicLag bool   `json:"topic_lag,omitempty"`
 	Type     string `json:"type,omitempty"`  // one of Types
 	State    string `json:"state,omitempty"` // one of States, in any case
@@ -48,7 +48,7 @@ func (q Query) check() error {
 // Row is a group in a list.
 type Row struct {
 	Summary
-	// Verdict is empty if the coordinator ran out of time, or runs an older gregor.
+	// Verdict is empty if the coordinator ran out of time.
 	Verdict string `json:"verdict,omitempty"`
 	// Trend is the lag in the last ten minutes. It is empty unless package history records the group.
 	Trend history.Series `json:"trend"`
@@ -59,8 +59,7 @@ type Listing struct {
 	listing.Page[Row]
 	Silent      []relay.Unreachable `json:"silent_brokers"`
 	Unavailable []Unavailable       `json:"unavailable_coordinators"`
-	// Unjudged counts the groups that a filter by verdict has left out, because it had no time for them or their
-	// coordinator runs an older gregor.
+	// Unjudged counts the groups that a filter by verdict has left out, because it had no time for them.
 	Unjudged int `json:"unjudged_groups,omitempty"`
 }
 
@@ -82,7 +81,7 @@ const (
 type brokerList struct {
 	Page        listing.Page[rankedRow]
 	Unavailable []Unavailable
-	Judges      bool // false from an older gregor, which ignores Query.Verdicts
+	Judges      bool // always true, or releases 0.7 and 0.8 drop the page when they filter by verdict
 	Unjudged    int
 }
 
@@ -125,11 +124,8 @@ func List(ctx context.Context, c relay.Caller, q Query) (Listing, error) {
 	out := Listing{Silent: silent, Unavailable: []Unavailable{}}
 	pages := make([]listing.Page[rankedRow], len(replies))
 	for i, r := range replies {
-		if len(q.Verdicts) > 0 && !r.Value.Judges {
-			out.Unjudged += r.Value.Page.Total
-		} else {
-			pages[i], out.Unjudged = r.Value.Page, out.Unjudged+r.Value.Unjudged
-		}
+		pages[i] = r.Value.Page
+		out.Unjudged += r.Value.Unjudged
 		for _, u := range r.Value.Unavailable {
 			// Every broker knows which partitions have no leader.
 			if u.Reason != NoLeader || r.Broker == c.Cluster().Self {

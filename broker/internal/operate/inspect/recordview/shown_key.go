@@ -2,10 +2,7 @@ package recordview
 
 import (
 	"context"
-	"errors"
 	"strings"
-
-	"github.com/twmb/franz-go/pkg/kerr"
 
 	"gregor/broker/internal/core/relay"
 	"gregor/broker/internal/operate/inspect/recordmatch"
@@ -43,11 +40,7 @@ func searchShownKey(ctx context.Context, c relay.Caller, l layout, q protocol.Se
 		return found, nil
 	}
 	q.After = ""
-	second, err := secondPass(ctx, c, l, q, pass)
-	if errors.Is(err, kerr.UnsupportedVersion) { // a leader has not been upgraded yet
-		return found, nil
-	}
-	return second, err
+	return secondPass(ctx, c, l, q, pass)
 }
 
 // choosePass returns "" if no other key is shown like that of q.

@@ -30,8 +30,7 @@ const (
 // askStep reads from the partitions that one broker leads.
 const askStep = relay.Question[stepRequest, stepResult]("records.step")
 
-// askFilteredStep is askStep with a Filter. It has its own name, because a broker that does not know filters would
-// ignore it and return records that do not match.
+// askFilteredStep is askStep with a Filter. It has its own name, by which releases 0.7 and 0.8 ask.
 const askFilteredStep = relay.Question[stepRequest, stepResult]("records.step.filtered")
 
 // askShownKeyStep is askStep with a ShownKey, and has its own name for the same reason.

@@ -28,7 +28,7 @@ func (s *Survey) Problems() []problem.Problem {
 }
 
 func (s *Survey) quorumProblems() []problem.Problem {
-	p := problem.Problem{Fix: "upgrade all nodes and let them catch up; the cluster then chooses its voters by itself"}
+	p := problem.Problem{Fix: "let all nodes run and catch up; the cluster then chooses its voters by itself"}
 	switch rack, lost := s.racks.Fullest(s.voters); {
 	case s.nodes < 2 || len(s.voters) == 0:
 		return nil

@@ -153,7 +153,7 @@ type coordinatorAnswer struct {
 	// Searched lists which of the Partitions of __transaction_state the answer covers.
 	Searched   []int32
 	Partitions int
-	// Unfiltered says that ACLs have hidden no transaction. Older releases do not send it, and filter for brokers too.
+	// Unfiltered says that ACLs have hidden no transaction. That takes CLUSTER_ACTION.
 	Unfiltered bool
 }
 

@@ -9,7 +9,7 @@ import (
 	"gregor/broker/internal/core/relay"
 )
 
-func TestOlderCoordinatorProvesNoHangingTransaction(t *testing.T) {
+func TestFilteredAnswerProvesNoHangingTransaction(t *testing.T) {
 	for answer, proves := range map[string]bool{
 		`{"Searched":[0],"Partitions":1}`:                   false,
 		`{"Searched":[0],"Partitions":1,"Unfiltered":true}`: true,

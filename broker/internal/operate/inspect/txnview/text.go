@@ -103,8 +103,7 @@ func describeHanging(t Transaction, commit advice.Line) advice.Text {
 		"it may have been committed. It ends by itself within seconds if a coordinator can tell its outcome."
 	if t.ProducerEpoch == protocol.HighestEpoch {
 		cause = fmt.Sprintf("It has epoch %d, at which gregor 0.6 and earlier dropped the marker, so it may have been "+
-			"committed. Once all brokers are upgraded, it ends by itself if __transaction_state still has its outcome.",
-			t.ProducerEpoch)
+			"committed. It ends by itself if __transaction_state still has its outcome.", t.ProducerEpoch)
 	}
 	return advice.Textf("A hanging transaction of producer %d holds back %s.%s %s "+
 		"If it stays, find out from the application how it ended. Unless it was committed, abort it. "+

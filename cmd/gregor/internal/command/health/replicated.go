@@ -26,7 +26,7 @@ func confirmReplicated(ctx context.Context, seed kmsg.Requestor, r report, quoru
 }
 
 // checkReplicated returns why no node may stop yet. The running brokers judge their own replicas. If one of them is
-// too old for that, every partition must have all its replicas in sync.
+// Apache Kafka, every partition must have all its replicas in sync.
 func (r *report) checkReplicated(ctx context.Context, seed kmsg.Requestor) error {
 	var verdict protocol.Replicated
 	err := question.AskBroker(ctx, seed, protocol.CheckReplicated, problem.Scope{}, &verdict)
