@@ -7,8 +7,8 @@
 // Kubernetes itself admits the pods and decides when to replace one.
 //
 // TestLifeOfAnInstallation adds the scheduler, CoreDNS, and three machines with a kubelet, containerd and kube-proxy.
-// It takes a secured cluster from a mistyped first installation through an upgrade from 0.6, a mistyped setting, a lost
-// machine and scaling to a drill and a restore.
+// It takes a secured cluster from a mistyped first installation through an upgrade from the last release, a mistyped
+// setting, a lost machine and scaling to a drill and a restore.
 //
 // Those machines need cgroup v1. The other tests also run without it, because they play the part of the nodes. They run
 // each container's command line with its variables, user and volumes in a network namespace with a new address and on a

@@ -20,7 +20,7 @@ import (
 	"gregor/compat/internal/release"
 )
 
-// lifeValues are valid for the chart of 0.6 too. Five pods must fit on three machines.
+// lifeValues are valid for the chart of the last release too. Five pods must fit on three machines.
 const lifeValues = secure + `
 image: {pullPolicy: Never}
 antiAffinity: preferred
@@ -49,7 +49,7 @@ func TestLifeOfAnInstallation(t *testing.T) {
 	long.Only(t)
 	// These fetch what they need, which the test cannot do in its own network.
 	machine.Require(t)
-	release.Build(t, release06)
+	release.Build(t, lastRelease)
 	if !isolate(t) {
 		return
 	}
@@ -57,7 +57,7 @@ func TestLifeOfAnInstallation(t *testing.T) {
 	l.applySecrets("first")
 	l.addSharedFolder("backup")
 	l.correctTheFirstInstallation()
-	l.upgradeFromRelease06()
+	l.upgradeFromTheLastRelease()
 	l.mistypeASetting()
 	l.loseAMachine()
 	l.scale()
@@ -115,7 +115,7 @@ func (l *life) correctTheFirstInstallation() {
 			return len(p.Status.ContainerStatuses) > 0 && p.Status.ContainerStatuses[0].State.Waiting.Reason == "ErrImageNeverPull"
 		})
 	}
-	notes := l.change("--set-string", "image.tag=0.6")
+	notes := l.change("--set-string", "image.tag=released")
 	advice := regexp.MustCompile(`kubectl (delete pod .*)`).FindStringSubmatch(notes)
 	if advice == nil {
 		l.t.Fatalf("Helm does not say how to go on:\n%s", notes)
@@ -126,15 +126,17 @@ func (l *life) correctTheFirstInstallation() {
 	l.load = l.startLoad(l.connection(service+":9092", true), 1000)
 }
 
-// upgradeFromRelease06 first goes back to that release's chart.
-func (l *life) upgradeFromRelease06() {
+// upgradeFromTheLastRelease first goes back to that release's chart.
+func (l *life) upgradeFromTheLastRelease() {
 	const chart = "cmd/gregor/packaging/kubernetes/chart"
 	dir := l.t.TempDir()
-	shell(l.t, `git -C "$1" archive "$2" "$3" | tar -x -C "$4"`, filepath.Dir(harness.CompatDir(l.t)), release06, chart, dir)
-	if out, err := l.helm("upgrade", "gregor", filepath.Join(dir, chart), "--set-string", "image.tag=0.6"); err != nil {
+	shell(l.t, `git -C "$1" archive "$2" "$3" | tar -x -C "$4"`,
+		filepath.Dir(harness.CompatDir(l.t)), lastRelease, chart, dir)
+	out, err := l.helm("upgrade", "gregor", filepath.Join(dir, chart), "--set-string", "image.tag=released")
+	if err != nil {
 		l.t.Fatalf("%v: %s", err, out)
 	}
-	l.awaitReady("gregor", "the chart of 0.6")
+	l.awaitReady("gregor", "the released chart")
 
 	l.set(mistyped)
 	l.crashBesideAMistypedPod()

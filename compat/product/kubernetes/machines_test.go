@@ -30,7 +30,7 @@ type site struct {
 const (
 	nodes        = 3
 	nodePrograms = "/opt/kubernetes"
-	release06    = "ff6d3a52" // the last whose pods read all their settings from the ConfigMap
+	lastRelease  = "bdbb5846"
 )
 
 func zoneOf(node int) string { return fmt.Sprint("zone-", node) }
@@ -55,7 +55,7 @@ func startSite(t *testing.T) *site {
 		filter=/proc/sys/net/bridge/bridge-nf-call-iptables; test ! -e $filter || echo 0 >$filter
 		ip route add $1 via 10.88.0.11`, serviceRange)
 	s.writeImage("sandbox:test")
-	s.writeImage("gregor:0.6", release.Build(t, release06), packaged(t, ".."))
+	s.writeImage("gregor:released", release.Build(t, lastRelease), packaged(t, ".."))
 	s.writeImage("gregor:new", harness.Binary(t), packaged(t, ".."))
 	for n := 1; n <= nodes; n++ {
 		s.machines[n] = machine.New(t, fmt.Sprint("node", n), s.dir, s.dir, filepath.Dir(bin), nodePrograms)

@@ -63,7 +63,6 @@ func TestWhatNeedsRightsOrCutsClientsOffIsOptional(t *testing.T) {
 func TestPodsNeverNameAnAccountThatIsGone(t *testing.T) {
 	t.Parallel()
 	expect(t, mustRender(t, ""), true, `serviceAccountName: "default"`)
-	expect(t, object(t, mustRender(t, "rack: {readNodes: true}"), "ServiceAccount"), true, "helm.sh/resource-policy: keep")
 }
 
 func TestOwnRackWins(t *testing.T) {

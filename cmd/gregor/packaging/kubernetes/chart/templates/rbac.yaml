@@ -8,9 +8,6 @@ metadata:
   name: {{ $name }}
   labels:
     {{- include "gregor.labels" . | nindent 4 }}
-  annotations:
-    # After a rollback to chart 0.6 the pods still name this account, and cannot be created without it.
-    helm.sh/resource-policy: keep
 automountServiceAccountToken: false
 ---
 {{ end -}}
