@@ -8,8 +8,6 @@ import (
 	"testing"
 
 	"gregor/compat/harness"
-	"gregor/compat/internal/long"
-	"gregor/compat/internal/release"
 	"gregor/compat/jars"
 	"gregor/compat/peer"
 	"gregor/internal/admin/inventory"
@@ -67,45 +65,4 @@ func (s *site) startKafka() *peer.Kafka {
 	})
 	s.Kafka = true
 	return peer.StartWithFile(t, jars.Newest, s.app.writeProperties(settings), s.OperatorServers[0], s.dirs[0])
-}
-
-// The application keeps running while one node after the other is replaced.
-func TestUpgradeFromTheLastRelease(t *testing.T) {
-	long.Only(t)
-	upgradeFrom(t, release.Build(t, "bdbb5846"), func(*apptest.Options) {})
-}
-
-func TestUpgradeThatSkipsARelease(t *testing.T) {
-	long.Only(t)
-	commits := map[string]string{
-		"0.3": "1bcb46a5", "0.4": "2426d46f", "0.5": "6ffadfe5", "0.6": "ff6d3a52", "0.7": "27079c98",
-	}
-	for version, commit := range commits {
-		t.Run(version, func(t *testing.T) {
-			upgradeFrom(t, release.Build(t, commit), func(o *apptest.Options) { o.OlderRelease = version == "0.3" })
-		})
-	}
-}
-
-func upgradeFrom(t *testing.T, released string, adjust func(*apptest.Options)) {
-	for _, nodes := range []int{1, 3} {
-		t.Run(fmt.Sprint("nodes=", nodes), func(t *testing.T) {
-			app := newApplication(t, adjust)
-			s := app.newSite(nodes)
-			upgraded := s.joined()
-			for i := range s.configs {
-				s.configs[i].Binary = released
-			}
-			app.begin(s.start())
-			for i, config := range upgraded {
-				app.must(app.Stop()) // for a backlog, with reminders that are pending during the restart
-				app.must(app.Start(t.Context(), s.Cluster))
-				s.nodes[i].Stop(t)
-				s.nodes[i] = harness.Start(t, config)
-				app.command("health", "--strict", "--wait", hangLimit.String(), "-b", config.Listen)
-				app.check()
-			}
-			s.nodes.Kill(t)
-		})
-	}
 }

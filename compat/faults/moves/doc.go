@@ -2,6 +2,6 @@
 // the commands that the manual gives. The long tests add a mirror of Apache Kafka, an upgrade from the last release,
 // and two minutes of faults under load. The simulation runs the same application through many more faults.
 //
-// docs/design/application-test.md lists the moves. The upgrades start from 0.3 to 0.8, and another long test
-// takes the way back after a crash.
+// docs/design/application-test.md lists the moves. The upgrades from 0.7 and 0.8 go node by node, and back. Those from
+// 0.3 to 0.6 stop all nodes.
 package moves
