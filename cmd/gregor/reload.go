@@ -72,7 +72,7 @@ func (o *reloadOptions) reload(s streams) error {
 		return fmt.Errorf("the broker that uses %s runs in a container; run gregor config reload in that container",
 			o.dir)
 	}
-	// Older releases and programs that embed the broker know only the signal.
+	// Programs that embed the broker know only the signal.
 	if err := hangUp(pid); err != nil {
 		return fmt.Errorf("asking process %d, which uses %s: %w", pid, o.dir, err)
 	}

@@ -103,7 +103,7 @@ func DescribeTopics(ctx context.Context, c Cluster, from Target, names []string)
 			topics[name] = append(topics[name], Partition{
 				ID: placement.ID{Topic: name, Partition: p.Partition}, TopicID: t.TopicID,
 				Replicas: p.Replicas, ISR: p.ISR, Leader: p.Leader, LeaderEpoch: p.LeaderEpoch,
-				// Apache Kafka and older brokers do not mark all of their own topics.
+				// Apache Kafka does not mark all of its own topics.
 				Internal: t.IsInternal || systemtopic.IsInternal(name),
 			})
 		}

@@ -40,7 +40,7 @@ func (s *Service) checkController(ctx context.Context) error {
 	}
 	if config.BackupScope.Of(s.config.Current()) == config.ScopeAuto {
 		if scope, err := s.objects.scope(ctx, s.started.Add(-clockSlack)); err == nil && scope == config.ScopeTiered {
-			return nil // an older release makes these backups without knowing the question
+			return nil // as with a scope that is set, only a continuous backup is checked
 		}
 	}
 	return errNoBucket(controller)

@@ -151,7 +151,7 @@ func (s *Service) askToFlush(ctx context.Context) error {
 		}
 		_, err := relay.Ask(ctx, caller, caller.Cluster().Controller, flushQuestion, flushRequest{Final: final, last: single})
 		if silent, _ := errors.AsType[relay.Unreachable](err); silent.Unsupported && s.Status().Scope == "" {
-			return nil // an upgrade has not reached the controller yet
+			return nil // the controller runs Apache Kafka, or has not got the bucket yet
 		}
 		if errors.Is(err, errCatchingUp) || single && s.storeMayReturn() {
 			attempt--

@@ -17,7 +17,7 @@ import (
 // The exported methods in this file accept the nil row of an ordinary topic, for which they allow everything.
 
 // CheckCreate checks a new topic. It returns the keys to add so that the topic inherits no harmful default: Apache
-// Kafka and older brokers do not send them all.
+// Kafka does not send them all.
 func (t *Topic) CheckCreate(s *config.Server, partitions int, keys map[string]string) (map[string]string, error) {
 	if t == nil {
 		return nil, nil

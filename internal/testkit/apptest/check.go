@@ -138,7 +138,7 @@ func (p *process) problems(ctx context.Context) (problem.List, error) {
 func (c *check) healthIsQuiet(ctx context.Context) error {
 	all, err := c.problems(ctx)
 	if errors.Is(err, kerr.UnsupportedVersion) {
-		return nil // an older release
+		return nil // release 0.3, before its upgrade
 	}
 	// Faults do make groups rebalance often.
 	others := all.Where(func(p problem.Problem) bool { return p.Kind != problem.GroupRebalancing })

@@ -15,7 +15,7 @@ import (
 	"gregor/internal/protocol/placement"
 )
 
-// Path is the node that holds the state. Apache Kafka and gregor up to 0.2 ignore it.
+// Path is the node that holds the state. Apache Kafka ignores it.
 const Path = "/gregor/automatic-moves"
 
 // state is what outlasts a controller. It has no times, because the next controller has another clock.

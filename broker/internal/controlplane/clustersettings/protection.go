@@ -9,8 +9,7 @@ import (
 	"gregor/internal/meta"
 )
 
-// protectionKey is the entry among a broker's values with its protection.State. Release 0.6 replaces all its values, so
-// the entry does not outlast a downgrade.
+// protectionKey is the entry among a broker's values with its protection.State. Those of release 0.6 lack it.
 const protectionKey = "protection"
 
 // protectionOf returns what is known of the protection of each member.
@@ -29,8 +28,9 @@ func protectionOf(
 	return all
 }
 
-// inferProtection is for Apache Kafka and release 0.6. What they do not tell is taken to be as on this broker, so that
-// it neither raises an alarm nor keeps the metadata from remembering.
+// inferProtection is for Apache Kafka, and for a broker that has not replaced the values of release 0.6 yet. What they
+// do not tell is taken to be as on this broker, so that it neither raises an alarm nor keeps the metadata from
+// remembering.
 func inferProtection(own protection.State, v values, node meta.BrokerNode) protection.State {
 	s := protection.State{Authorizer: own.Authorizer, Deny: own.Deny, Listeners: maps.Clone(own.Listeners)}
 	if class, told := v[authorizer]; told {
@@ -66,7 +66,7 @@ func ProtectionBeforeUpgrade(ctx context.Context, tree meta.Tree) (protection.St
 	common, older := protection.State{Authorizer: true, Deny: true}, false
 	for _, stored := range brokers {
 		v := stored.effective()
-		if _, told := v[allowIfNoACL]; !told { // Apache Kafka, or an earlier release
+		if _, told := v[allowIfNoACL]; !told { // Apache Kafka, or stored before release 0.6
 			continue
 		}
 		older = older || v[protectionKey] == ""

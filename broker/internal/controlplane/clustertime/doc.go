@@ -6,9 +6,9 @@
 // more than [Tolerance]. Outside a cluster they are always the broker's own clock.
 //
 // [Clock.Compare] reads the clocks of the other brokers from a tagged field of their ApiVersions responses. Apache
-// Kafka and older versions of gregor do not send the field, and have no vote; ZooKeeper's clock stands in
-// for them. Readings are carried forward on the monotonic clock, so a jump of the broker's own clock is outvoted at
-// once, and makes it read the others again. The rules are in type tally, without I/O.
+// Kafka does not send the field, and has no vote; ZooKeeper's clock stands in for it. Readings are carried forward on
+// the monotonic clock, so a jump of the broker's own clock is outvoted at once, and makes it read the others again. The
+// rules are in type tally, without I/O.
 //
 // Clock.mu guards the tally and the attempts. It is a leaf, and Now and Earliest do not take it.
 //

@@ -78,9 +78,8 @@ func (f *Fence) Publish(controllerEpoch int32, s *cluster.Snapshot) bool {
 	return true
 }
 
-// checkRegistration rejects a broker epoch that is above this broker's. Apache Kafka and gregor 0.5 do not check which
-// broker they have reached, and a copy of a cluster has the same ids, so only this shows that their request is meant
-// for another broker.
+// checkRegistration rejects a broker epoch that is above this broker's. Apache Kafka does not check which broker it has
+// reached, and a copy of a cluster has the same ids, so only this shows that its request is meant for another broker.
 func (f *Fence) checkRegistration(ctx context.Context, nodeID int32, brokerEpoch int64) error {
 	if brokerEpoch <= f.brokerEpoch.Load() {
 		return nil

@@ -57,7 +57,7 @@ func TestNothingIsSentToAnotherBrokerAtANodesAddress(t *testing.T) {
 	}
 }
 
-// Apache Kafka and gregor 0.5 do not check which broker they have reached.
+// Apache Kafka does not check which broker it has reached.
 func TestControlRequestsForAnotherRegistrationAreNotAnswered(t *testing.T) {
 	brokertest.Run(t, func(t testing.TB) {
 		c := brokertest.NewCluster(t, 1).OnZooKeeper().StartAll()

@@ -11,8 +11,8 @@ import (
 )
 
 // A deletion does not wait for a broker that cannot delete its replicas now, provided that the broker will find them
-// by itself: it gets a tombstone instead. Apache Kafka and older gregors would keep the directories, so they are waited
-// for until they are back or have been removed from the cluster.
+// by itself: it gets a tombstone instead. Apache Kafka would keep the directories, so it is waited for until it is back
+// or has been removed from the cluster. So is a broker whose last registration lacks the capability.
 
 // ReplicasStay records that a broker has failed to delete its replicas of a topic.
 func (a *Admin) ReplicasStay(name string, id [16]byte, broker int32) {

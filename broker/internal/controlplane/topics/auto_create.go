@@ -98,7 +98,7 @@ func (a *Admin) askController(ctx context.Context, t controller.NewTopic, by slo
 	}
 	switch rejection := kerr.TypedErrorForCode(resp.Topics[0].ErrorCode); rejection {
 	case nil:
-		// Apache Kafka and older controllers know only this broker as the sender.
+		// Apache Kafka knows only this broker as the sender.
 		a.logger.Info("asked the controller for a topic", "topic", t.Name, "controller", id, by)
 		return nil
 	case kerr.TopicAlreadyExists:

@@ -18,8 +18,8 @@ import (
 	"gregor/internal/problem/advice"
 )
 
-// Ensure creates a topic that the broker itself needs, unless it exists. If the controller is Apache Kafka or an
-// older gregor, the topic reaches the catalog some time after Ensure returns.
+// Ensure creates a topic that the broker itself needs, unless it exists. If the controller is Apache Kafka, the
+// topic reaches the catalog some time after Ensure returns.
 func (a *Admin) Ensure(ctx context.Context, t controller.NewTopic) error {
 	return a.createInternal(ctx, t, slog.String("source", "coordinator"))
 }

@@ -10,7 +10,7 @@ import (
 )
 
 // keepMirrorHistory carries those keys through a user's change, which may replace all keys without knowing them. Only
-// an empty value removes one, which a downgrade needs.
+// an empty value removes one.
 func keepMirrorHistory(before, after map[string]string) (map[string]string, error) {
 	for key, value := range after {
 		if config.IsMirrorHistory(key) && value != "" && value != before[key] {

@@ -41,7 +41,7 @@ func CopiedKeys(keys map[string]string) []string {
 	return copied
 }
 
-// SetCopiedKeys stores the result of CopiedKeys, as its difference from MirroredKeys. Earlier releases ignore it.
+// SetCopiedKeys stores the result of CopiedKeys, as its difference from MirroredKeys.
 func SetCopiedKeys(keys map[string]string, copied []string) {
 	var changes []string
 	mirrored := MirroredKeys()

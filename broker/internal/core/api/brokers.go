@@ -24,8 +24,8 @@ func (r *Router) fromBroker(req Request) bool {
 	return r.isPeer != nil && r.claimsToBeBroker(req) && req.May(ClusterAction, Cluster())
 }
 
-// claimsToBeBroker recognizes a gregor by its software. Apache Kafka and older gregors name themselves as their clients
-// do, so they are recognized by the requests that only brokers send.
+// claimsToBeBroker recognizes a gregor by its software. Apache Kafka names itself as its clients do, so it is
+// recognized by the requests that only brokers send.
 func (r *Router) claimsToBeBroker(req Request) bool {
 	if c := req.Conn; c != nil && c.SoftwareVersion == protocol.BrokerSoftwareVersion && c.SoftwareName == protocol.SoftwareName {
 		return true

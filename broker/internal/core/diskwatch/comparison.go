@@ -236,7 +236,7 @@ func (c *comparison) slowerThanMost(probe time.Duration, peers []Pace) bool {
 }
 
 // stallsMoreThanMost compares the stalls of real writes, because a probe seldom meets one. A peer that seldom writes
-// would not meet them either, and one of an earlier release does not count them.
+// would not meet them either, and one of release 0.7 does not count them.
 func (c *comparison) stallsMoreThanMost(peers []Pace) bool {
 	own := c.history.recent()
 	if c.verdict.lags() {
@@ -260,7 +260,7 @@ func (c *comparison) busierThan(peer Pace) bool {
 }
 
 // mayLackIOPS reports whether so many small durable writes in recentPeriods may be too many for a sound disk: they keep
-// this one busy, and no peer copes with nearly as many. A peer of an earlier release does not count its writes.
+// this one busy, and no peer copes with nearly as many. A peer of release 0.7 does not count its writes.
 func (c *comparison) mayLackIOPS(writes int, peers []Pace, copes func(Pace) bool) bool {
 	return c.writing > perMille/2 && !slices.ContainsFunc(peers, func(peer Pace) bool {
 		return copes(peer) && writes <= int(peer.Writes)*5/4

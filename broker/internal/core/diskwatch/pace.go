@@ -21,7 +21,7 @@ type Pace struct {
 	// BytesPerSecond is how much it writes.
 	BytesPerSecond int64
 	// Writes is the number of its recent small durable writes, and Stalls is history.stallShare. Both are zero from
-	// earlier releases.
+	// release 0.7.
 	Writes, Stalls uint32
 }
 

@@ -17,8 +17,8 @@ const (
 	CordonCapability = "cordon"
 )
 
-// Cordoned returns the brokers that take no new replicas. It leaves out one that now runs as an Apache Kafka or an
-// older gregor, which could never lift its cordon.
+// Cordoned returns the brokers that take no new replicas. It leaves out one that now runs as an Apache Kafka, which
+// could never lift its cordon.
 func Cordoned(ctx context.Context, tree meta.Tree, registered map[int32]meta.BrokerNode) ([]int32, error) {
 	ids, err := idsBelow(ctx, tree, CordonedPath)
 	return slices.DeleteFunc(ids, func(id int32) bool {

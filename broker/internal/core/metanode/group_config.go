@@ -9,8 +9,8 @@ import (
 )
 
 // /config/groups/ID has the settings of a group and its [Copier]. In memory the copier is one more key, [CopierKey], so
-// that it is stored, versioned and applied with the settings. In the node it is a field beside "config". Older brokers
-// and the export to Kafka ignore such a field, whereas an unknown key would make them reject every incremental change.
+// that it is stored, versioned and applied with the settings. In the node it is a field beside "config". The export to
+// Kafka ignores such a field, whereas an unknown key would make Kafka reject every incremental change.
 
 type groupConfigJSON struct {
 	Version int               `json:"version"`

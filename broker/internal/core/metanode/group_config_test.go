@@ -19,7 +19,7 @@ func TestCopierIsStoredBesideTheKeys(t *testing.T) {
 		if got, _ := ParseCopier(keys[CopierKey]); err != nil || got != want || keys["k"] != "v" {
 			t.Errorf("%s reads as %q and %v, want %v", data, keys, err, want)
 		}
-		// This is how older brokers and the export to Kafka read the node.
+		// This is how the export to Kafka reads the node.
 		if keys, err := meta.DecodeConfig(data); err != nil || !maps.Equal(keys, map[string]string{"k": "v"}) {
 			t.Errorf("the settings in %s are %q, %v", data, keys, err)
 		}

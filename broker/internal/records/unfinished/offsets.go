@@ -34,7 +34,7 @@ type topicOffsets struct {
 	Finished map[int32]int64 `json:"finished,omitempty"`
 }
 
-// setFrom converts what a positionReader has found. The two questions keep their own forms, for older brokers.
+// setFrom converts what a positionReader has found. Releases 0.7 and 0.8 ask for it in this form.
 func (g *groupOffsets) setFrom(state *groupState) {
 	g.Share = state.Type == shareType
 	for name, t := range state.Topics {

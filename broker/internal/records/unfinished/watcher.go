@@ -159,7 +159,8 @@ func (w *Watcher) hasGroups() bool {
 }
 
 // Check looks at the partitions that this broker leads, and then at the groups that it coordinates. It returns how many
-// offsets that took. A silent broker is no error: it may run an older release, and other checks report one that is down.
+// offsets that took. A silent broker is no error: it may run Apache Kafka or release 0.7, and other checks report one
+// that is down.
 func (w *Watcher) Check(ctx context.Context) (offsets int, err error) {
 	w.checking.Lock()
 	defer w.checking.Unlock()

@@ -66,7 +66,7 @@ func (c *copier) leaderRange(ctx context.Context) (start, end int64, err error) 
 }
 
 // askPurged asks what the leader has purged since a generation, and has it keep the tombstones and markers from
-// position on. known is false, and the reply zero, if the leader is an Apache Kafka or an earlier gregor.
+// position on. known is false, and the reply zero, if the leader is an Apache Kafka.
 func (c *copier) askPurged(ctx context.Context, position, since int64) (_ replica.PurgeReply, known bool, _ error) {
 	var tags kmsg.Tags
 	replica.PurgeQuery{Position: position, Since: since}.AddTo(&tags)

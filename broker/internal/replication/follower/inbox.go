@@ -11,7 +11,7 @@ const (
 	// fullFetchCost is about the CPU time that a partition in a full request costs the follower and the leader.
 	fullFetchCost = 5 * time.Microsecond
 	// largeSession is the number of partitions from which a follower first asks its leader to respond, which keeps the
-	// session. It waits hurryPatience longer for that; Apache Kafka and older versions of gregor do not react.
+	// session. It waits hurryPatience longer for that; Apache Kafka does not react.
 	largeSession  = 500
 	hurryPatience = 100 * time.Millisecond
 	// hurryRepeat separates those requests, of which the first may have overtaken the fetch.

@@ -76,7 +76,7 @@ func (f *fetcher) handleResponse(ctx context.Context, resp *kmsg.FetchResponse) 
 	return f.returnToRange(ctx, outOfRange)
 }
 
-// expiredBelow returns the value of protocol.ExpiredBelowTag. It is 0 from Apache Kafka and from earlier releases.
+// expiredBelow returns the value of protocol.ExpiredBelowTag. It is 0 from Apache Kafka.
 func expiredBelow(r *kmsg.FetchResponseTopicPartition) int64 {
 	if value := protocol.Tagged(&r.UnknownTags, protocol.ExpiredBelowTag); len(value) == 8 {
 		return int64(binary.BigEndian.Uint64(value))

@@ -38,7 +38,7 @@ type limits struct {
 }
 
 // startOf returns where the stored trim lets l start. It spares the records of later epochs, because a leader that
-// does not skip offsets, such as an older release, may have written them below the trim.
+// does not skip offsets, such as Apache Kafka or release 0.7, may have written them below the trim.
 func (b limits) startOf(l *log.Log) int64 {
 	if _, end, ok := l.EpochEnd(b.StartEpoch); ok && end < l.EndOffset() {
 		return min(b.Start, end)

@@ -24,7 +24,7 @@ func (s State) next(brokers map[int32]Broker) State {
 	next.Nodes = map[int32]State{}
 	for id, b := range brokers {
 		switch {
-		case b.Values == nil: // it has not told, or is of an earlier release
+		case b.Values == nil: // it has not told, or runs Apache Kafka or release 0.7
 		case !b.hasAllOf(shared):
 			// It has passed the rule, perhaps by a command that left no line behind, so it is compared with itself. Its
 			// lines stay out of the shared ones, so that they are still new when the other nodes get them.
@@ -104,7 +104,7 @@ func (s State) nextSummary(brokers map[int32]Broker) State {
 	return next
 }
 
-// nextValues remembers, for each name, the strictest of the brokers' values that settles. Brokers of earlier releases
+// nextValues remembers, for each name, the strictest of the brokers' values that settles. Brokers of release 0.7
 // and Apache Kafka tell no values, so none is added while they are in the cluster.
 func (s State) nextValues(brokers map[int32]Broker) map[string]string {
 	candidates := map[string][]string{}

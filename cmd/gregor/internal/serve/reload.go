@@ -24,7 +24,7 @@ const (
 	acceptBackoff = 100 * time.Millisecond
 )
 
-// ErrNoReloadSocket means that the process does not take requests, for example because it is an older release.
+// ErrNoReloadSocket means that the process does not take requests, for example because it embeds the broker.
 var ErrNoReloadSocket = errors.New("no control socket")
 
 // ReloadedSetting is a setting that has a new value. A nil value is not set.

@@ -19,7 +19,7 @@ func (o *scrubbing) verifyBackup(ctx context.Context) (verdict *protocol.BackupV
 	_, err := admin.Within(ctx, o.Session, func(ctx context.Context) (json.RawMessage, error) {
 		return question.Ask(ctx, o.Session, protocol.DescribeBackup, struct{}{}, &status)
 	})
-	if err != nil || status.Scope != "all" || status.Newest.IsZero() { // an older broker does not know the question
+	if err != nil || status.Scope != "all" || status.Newest.IsZero() { // Apache Kafka does not know the question
 		return nil
 	}
 	task := backup.Task{Session: o.Session, Question: protocol.VerifyBackup, Label: "Checking the backup", Impatient: true}
