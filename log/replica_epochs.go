@@ -1,16 +1,16 @@
 package log
 
 import (
-	"bytes"
 	"errors"
 	"fmt"
 	"slices"
 	"sort"
 	"strconv"
+	"strings"
 
+	"gregor/internal/files/textfile"
 	"gregor/internal/invariants"
 	"gregor/log/batch"
-	"gregor/log/internal/plaintext"
 )
 
 // maxEpochFile limits the checkpoint in bytes. It allows far more leader changes than any partition sees.
@@ -105,22 +105,25 @@ func (list epochList) encode() []byte {
 var errEpochFile = errors.New("not a leader epoch checkpoint")
 
 func decodeEpochs(b []byte) (epochList, error) {
-	b = plaintext.Normalize(b)
-	if !bytes.HasSuffix(b, []byte("\n")) {
+	text, err := textfile.Decode(b)
+	if err != nil {
+		return nil, fmt.Errorf("%w: %w", errEpochFile, err)
+	}
+	if !strings.HasSuffix(text, "\n") {
 		return nil, fmt.Errorf("%w: the last line has no end", errEpochFile) // a torn line could still parse
 	}
-	lines := bytes.Split(bytes.TrimRight(b, "\n"), []byte("\n"))
-	if len(lines) < 2 || string(lines[0]) != "0" {
+	lines := strings.Split(strings.TrimRight(text, "\n"), "\n")
+	if len(lines) < 2 || lines[0] != "0" {
 		return nil, fmt.Errorf("%w: no version 0", errEpochFile)
 	}
-	if count, err := strconv.Atoi(string(lines[1])); err != nil || count != len(lines)-2 {
+	if count, err := strconv.Atoi(lines[1]); err != nil || count != len(lines)-2 {
 		return nil, fmt.Errorf("%w: %d lines, count is %.20q", errEpochFile, len(lines)-2, lines[1])
 	}
 	list := make(epochList, 0, len(lines)-2)
 	for _, line := range lines[2:] {
-		left, right, _ := bytes.Cut(line, []byte(" "))
-		epoch, err1 := strconv.ParseInt(string(left), 10, 32)
-		start, err2 := strconv.ParseInt(string(right), 10, 64)
+		left, right, _ := strings.Cut(line, " ")
+		epoch, err1 := strconv.ParseInt(left, 10, 32)
+		start, err2 := strconv.ParseInt(right, 10, 64)
 		if err1 != nil || err2 != nil || epoch < 0 || start < 0 {
 			return nil, fmt.Errorf("%w: line %.60q", errEpochFile, line)
 		}

@@ -1,17 +1,17 @@
 package log
 
 import (
-	"bytes"
 	"errors"
 	"fmt"
 	"io/fs"
 	"path/filepath"
 	"slices"
 	"strconv"
+	"strings"
 
 	"gregor/internal/files/osfile"
+	"gregor/internal/files/textfile"
 	"gregor/log/atomicfile"
-	"gregor/log/internal/plaintext"
 	"gregor/log/vfs"
 )
 
@@ -39,17 +39,21 @@ func (m *tierMark) encode() []byte {
 }
 
 func decodeTierMark(b []byte) (*tierMark, error) {
-	line, rest, _ := bytes.Cut(plaintext.Normalize(b), []byte("\n"))
-	line, transactions, _ := bytes.Cut(line, []byte(" "))
-	start, err := strconv.ParseUint(string(line), 10, 63)
-	if err != nil {
-		return nil, fmt.Errorf("%.30q is not a log start offset", line)
-	}
-	epochs, err := decodeEpochs(rest)
+	text, err := textfile.Decode(b)
 	if err != nil {
 		return nil, err
 	}
-	open, err := decodeOpenTransactions(string(transactions))
+	line, rest, _ := strings.Cut(text, "\n")
+	line, transactions, _ := strings.Cut(line, " ")
+	start, err := strconv.ParseUint(line, 10, 63)
+	if err != nil {
+		return nil, fmt.Errorf("%.30q is not a log start offset", line)
+	}
+	epochs, err := decodeEpochs([]byte(rest))
+	if err != nil {
+		return nil, err
+	}
+	open, err := decodeOpenTransactions(transactions)
 	return &tierMark{int64(start), epochs, open}, err
 }
 

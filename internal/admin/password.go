@@ -8,11 +8,14 @@ import (
 	"unicode"
 	"unicode/utf8"
 
-	textunicode "golang.org/x/text/encoding/unicode"
-	"golang.org/x/text/transform"
+	"gregor/internal/files/textfile"
 )
 
-const maxPasswordBytes = 1024
+const (
+	maxPasswordBytes = 1024
+	// maxPasswordFileBytes leaves room for the longest password in any encoding.
+	maxPasswordFileBytes = 8 * maxPasswordBytes
+)
 
 // ReadPasswordFile returns the one line of a file, without its byte order mark and line ending.
 func ReadPasswordFile(path string) (string, error) {
@@ -26,12 +29,11 @@ func ReadPasswordFile(path string) (string, error) {
 
 // ReadPassword is ReadPasswordFile for a stream, which errors call source.
 func ReadPassword(r io.Reader, source string) (string, error) {
-	decoded := transform.NewReader(r, textunicode.BOMOverride(transform.Nop))
-	text, err := io.ReadAll(io.LimitReader(decoded, 2*maxPasswordBytes))
+	text, err := textfile.Read(r, maxPasswordFileBytes)
 	if err != nil {
-		return "", fmt.Errorf("cannot read the password: %w", err)
+		return "", fmt.Errorf("cannot read the password from %s: %w", source, err)
 	}
-	return CheckPassword(strings.TrimRight(string(text), "\r\n"), source)
+	return CheckPassword(strings.TrimRight(text, "\n"), source)
 }
 
 // CheckPassword returns a password if it is one line of text.

@@ -17,6 +17,7 @@ func TestRejects(t *testing.T) {
 	for text, want := range map[string]string{
 		"\n":                            "no password",
 		"hunter2\nhunter3\n":            "several lines",
+		"h\x00u\x00":                    "file: line 1 has a NUL byte",
 		"hunter2\xfc":                   "not UTF-8",
 		strings.Repeat("hunter2", 1000): "more than 1024 bytes",
 	} {

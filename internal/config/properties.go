@@ -62,8 +62,8 @@ func readProperties(path string) (parsed, error) {
 }
 
 // ParseProperties reads java.util.Properties' format: comments, continuation lines, escapes, "=", ":" or white space after the key. The text
-// is UTF-8 or UTF-16; a line that is neither is taken as ISO 8859-1, which is what Kafka reads. The error names every
-// malformed line; the rest is returned.
+// is decoded by textfile, and a line that is not UTF-8 is taken as ISO 8859-1, which is what Kafka reads. The error
+// names every malformed line; the rest is returned.
 func ParseProperties(r io.Reader) (Properties, error) {
 	p, err := parseProperties(r)
 	return p.Properties, err
@@ -98,7 +98,7 @@ func parseProperties(r io.Reader) (parsed, error) {
 }
 
 func (p *parsed) add(logical string, line int) error {
-	rawKey, rawValue := splitPair(asUTF8(logical))
+	rawKey, rawValue := splitPair(textfile.UTF8OrLatin1(logical))
 	key, err := unescape(rawKey)
 	if err != nil {
 		return fmt.Errorf("line %d: %w", line, err)
@@ -168,17 +168,6 @@ func splitPair(line string) (key, value string) {
 		value = trimLeft(value[1:])
 	}
 	return line[:end], value
-}
-
-func asUTF8(s string) string {
-	if utf8.ValidString(s) {
-		return s
-	}
-	var b strings.Builder
-	for i := range len(s) {
-		b.WriteRune(rune(s[i]))
-	}
-	return b.String()
 }
 
 func unescape(s string) (string, error) {

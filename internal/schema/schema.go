@@ -4,9 +4,9 @@ import (
 	"cmp"
 	"errors"
 	"fmt"
-	"strings"
 	"unicode/utf8"
 
+	"gregor/internal/files/textfile"
 	"gregor/internal/schema/internal/avro"
 	"gregor/internal/schema/internal/jsonschema"
 	"gregor/internal/schema/internal/limit"
@@ -38,8 +38,6 @@ var (
 	ErrTooComplex = limit.ErrTooComplex
 )
 
-const byteOrderMark = "\ufeff"
-
 // Reference is the text of a schema that another one refers to by Name.
 type Reference struct{ Name, Text string }
 
@@ -61,14 +59,14 @@ type format interface {
 // more than once, the last text counts. A Protobuf schema is the text of a .proto file or a FileDescriptorProto in base64.
 func Parse(t Type, text string, refs []Reference) (_ *Schema, err error) {
 	defer contain(&err)
-	text = strings.TrimPrefix(text, byteOrderMark)
+	text = textfile.TrimMark(text)
 	var names []string
 	texts := map[string]string{}
 	for _, ref := range refs {
 		if _, seen := texts[ref.Name]; !seen {
 			names = append(names, ref.Name)
 		}
-		texts[ref.Name] = strings.TrimPrefix(ref.Text, byteOrderMark)
+		texts[ref.Name] = textfile.TrimMark(ref.Text)
 	}
 	s := &Schema{typ: cmp.Or(t, Avro), text: text}
 	if s.size, err = totalSize(text, texts); err != nil {

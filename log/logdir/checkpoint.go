@@ -1,7 +1,6 @@
 package logdir
 
 import (
-	"bytes"
 	"cmp"
 	"errors"
 	"fmt"
@@ -13,8 +12,8 @@ import (
 	"strconv"
 	"strings"
 
+	"gregor/internal/files/textfile"
 	"gregor/log/atomicfile"
-	"gregor/log/internal/plaintext"
 	"gregor/log/vfs"
 )
 
@@ -48,39 +47,40 @@ var errCheckpoint = errors.New("not a valid checkpoint")
 // parseCheckpoint reads "0", the number of entries, and a line "topic partition offset" for each. Anything else makes the whole
 // file invalid: which part of it is true cannot be told.
 func parseCheckpoint(b []byte) (offsets, error) {
-	version, b := nextLine(plaintext.Normalize(b))
+	text, err := textfile.Decode(b)
+	if err != nil {
+		return nil, fmt.Errorf("%w: %w", errCheckpoint, err)
+	}
+	version, text := nextLine(text)
 	if version != "0" {
 		return nil, fmt.Errorf("%w: version is %.20q, known is 0", errCheckpoint, version)
 	}
-	count, b := nextLine(b)
+	count, text := nextLine(text)
 	n, err := strconv.ParseUint(count, 10, 31)
 	const shortest = len("t 0 0\n")
-	if err != nil || n > uint64(len(b)+1)/uint64(shortest) {
-		return nil, fmt.Errorf("%w: the number of entries is %.20q in %d bytes", errCheckpoint, count, len(b))
+	if err != nil || n > uint64(len(text)+1)/uint64(shortest) {
+		return nil, fmt.Errorf("%w: the number of entries is %.20q in %d bytes", errCheckpoint, count, len(text))
 	}
 	entries := make(offsets, n)
 	for range n {
 		var line string
-		line, b = nextLine(b)
+		line, text = nextLine(text)
 		tp, offset, ok := parseEntry(line)
 		if !ok {
 			return nil, fmt.Errorf("%w: entry %.80q", errCheckpoint, line)
 		}
 		entries[tp] = offset
 	}
-	if len(b) > 0 || uint64(len(entries)) != n {
-		return nil, fmt.Errorf("%w: %d bytes beyond the last entry, %d different of %d", errCheckpoint, len(b), len(entries), n)
+	if len(text) > 0 || uint64(len(entries)) != n {
+		return nil, fmt.Errorf("%w: %d bytes beyond the last entry, %d different of %d", errCheckpoint, len(text), len(entries), n)
 	}
 	return entries, nil
 }
 
 // nextLine ignores the spaces and blank lines that an editor leaves.
-func nextLine(b []byte) (string, []byte) {
-	end := bytes.IndexAny(b, "\r\n")
-	if end < 0 {
-		end = len(b)
-	}
-	return string(bytes.TrimSpace(b[:end])), bytes.TrimSpace(b[end:])
+func nextLine(text string) (line, rest string) {
+	line, rest, _ = strings.Cut(text, "\n")
+	return strings.TrimSpace(line), strings.TrimSpace(rest)
 }
 
 func parseEntry(line string) (tp TopicPartition, offset int64, ok bool) {

@@ -11,7 +11,7 @@ import (
 	"strings"
 	"time"
 
-	"gregor/log/internal/plaintext"
+	"gregor/internal/files/textfile"
 	"gregor/log/vfs"
 )
 
@@ -35,8 +35,12 @@ const javaDate = "Mon Jan 02 15:04:05 UTC 2006"
 
 // parseIdentity reads a file in the format of Java properties.
 func parseIdentity(b []byte) (Identity, error) {
+	text, err := textfile.Decode(b)
+	if err != nil {
+		return Identity{}, err
+	}
 	props := make(map[string]string)
-	for line := range strings.Lines(string(plaintext.Normalize(b))) {
+	for line := range strings.Lines(text) {
 		line = strings.TrimSpace(line)
 		if line == "" || line[0] == '#' || line[0] == '!' {
 			continue

@@ -10,8 +10,8 @@ import (
 	"strings"
 	"syscall"
 
+	"gregor/internal/files/textfile"
 	"gregor/log"
-	"gregor/log/internal/plaintext"
 	"gregor/log/vfs"
 )
 
@@ -160,7 +160,11 @@ const (
 
 // parseTopicID reads partition.metadata: "version: 0" and "topic_id: " with the id in base64url.
 func parseTopicID(b []byte) (id [16]byte, err error) {
-	lines := strings.Split(strings.TrimRight(string(plaintext.Normalize(b)), "\r\n"), "\n")
+	content, err := textfile.Decode(b)
+	if err != nil {
+		return id, err
+	}
+	lines := strings.Split(strings.TrimRight(content, "\n"), "\n")
 	if len(lines) != 2 {
 		return id, fmt.Errorf("%d lines, want 2", len(lines))
 	}

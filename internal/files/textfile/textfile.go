@@ -2,16 +2,14 @@ package textfile
 
 import (
 	"bytes"
-	"errors"
 	"fmt"
 	"io"
 	"os"
 	"strings"
 
-	"golang.org/x/text/encoding/unicode"
+	"golang.org/x/text/encoding"
+	"golang.org/x/text/transform"
 )
-
-const byteOrderMark = "\uFEFF"
 
 // ReadFile reads and decodes a file of at most limit bytes. Errors name the file.
 func ReadFile(path string, limit int) (string, error) {
@@ -39,42 +37,22 @@ func Read(r io.Reader, limit int) (string, error) {
 	return Decode(raw)
 }
 
-// Decode returns the text with "\n" line endings and without byte order marks. UTF-16 becomes UTF-8. Other bytes are
-// kept even if they are not valid UTF-8, because the fallback character set depends on the file format.
+// Decode converts a whole text as [NewReader] does, and makes its line endings "\n". Bytes that are not valid UTF-8
+// are kept, because the format decides what they mean.
 func Decode(raw []byte) (string, error) {
-	if order, ok := utf16Order(raw); ok {
-		var err error
-		if raw, err = decodeUTF16(raw, order); err != nil {
-			return "", err
-		}
+	var d decoder
+	decoded, _, err := transform.Bytes(&d, raw)
+	// Lines that a Unix shell appended to UTF-16 decode as CJK characters, and their settings would be ignored. They end
+	// in a newline byte that has no zero byte before it.
+	appended := d.encoding != encoding.Nop && bytes.HasSuffix(raw, []byte("\n")) && !bytes.HasSuffix(raw, []byte("\x00\n"))
+	if err != nil || appended {
+		return "", fmt.Errorf("%w; save it as UTF-8", ErrInvalid)
 	}
-	text := strings.NewReplacer("\r\n", "\n", "\r", "\n").Replace(string(raw))
+	text := strings.ReplaceAll(strings.ReplaceAll(string(decoded), "\r\n", "\n"), "\r", "\n")
 	if before, _, found := strings.Cut(text, "\x00"); found {
-		return "", fmt.Errorf("line %d has a NUL byte, so the file is damaged, binary or in mixed encodings; save it as UTF-8",
-			strings.Count(before, "\n")+1)
+		return "", fmt.Errorf("line %d has a NUL byte, so the file is UTF-16 without a byte order mark, in mixed encodings, "+
+			"binary or damaged; save it as UTF-8", strings.Count(before, "\n")+1)
 	}
 	// Concatenated files have a mark at the start of each part.
 	return strings.ReplaceAll(text, byteOrderMark, ""), nil
-}
-
-// utf16Order recognizes UTF-16 by its byte order mark, or by a first character from ISO 8859-1.
-func utf16Order(raw []byte) (order unicode.Endianness, ok bool) {
-	switch {
-	case len(raw) < 2:
-	case raw[0] == 0xFF && raw[1] == 0xFE, raw[0] != 0 && raw[1] == 0:
-		return unicode.LittleEndian, true
-	case raw[0] == 0xFE && raw[1] == 0xFF, raw[0] == 0 && raw[1] != 0:
-		return unicode.BigEndian, true
-	}
-	return order, false
-}
-
-func decodeUTF16(raw []byte, order unicode.Endianness) ([]byte, error) {
-	// Lines that a Unix shell appended would decode as CJK characters, and their settings would be ignored. They end
-	// in a newline byte that has no zero byte before it.
-	appended := bytes.HasSuffix(raw, []byte("\n")) && !bytes.HasSuffix(raw, []byte("\x00\n"))
-	if len(raw)%2 != 0 || appended {
-		return nil, errors.New("file starts as UTF-16 but is cut short or continues in another encoding; save it as UTF-8")
-	}
-	return unicode.UTF16(order, unicode.IgnoreBOM).NewDecoder().Bytes(raw)
 }

@@ -50,6 +50,7 @@ func stores(t testing.TB) map[string]string {
 		"one line":  strings.ReplaceAll(id.KeyPEM+chain, "\n", " "),
 		"escaped":   strings.ReplaceAll(id.KeyPEM+chain, "\n", `\n`),
 		"UTF-16":    "\xff\xfe" + strings.Join(strings.Split(id.KeyPEM+chain, ""), "\x00") + "\x00",
+		"C string":  chain + id.KeyPEM + "\x00",
 		"SEC 1":     chain + certtest.PEM("EC PRIVATE KEY", must(x509.MarshalECPrivateKey(id.Key))),
 		"encrypted": chain + certtest.PEM("ENCRYPTED PRIVATE KEY", encrypted),
 		"JKS":       javaFile.String(),

@@ -1,12 +1,15 @@
 package keystore
 
 import (
+	"bytes"
 	"crypto/x509"
 	"encoding/base64"
 	"errors"
 	"fmt"
 	"slices"
 	"strings"
+
+	"gregor/internal/files/textfile"
 )
 
 const (
@@ -22,10 +25,17 @@ type pemBlock struct {
 	damage      error
 }
 
-func pemText(data []byte) string {
-	text := strings.ReplaceAll(string(data), "\x00", "") // PEM is ASCII, so this decodes UTF-16
+func pemText(data []byte) (string, error) {
+	// Programs in C may write the NUL that ends their string, and Kafka reads such a file.
+	if trimmed := bytes.TrimRight(data, "\x00"); bytes.IndexByte(trimmed, 0) < 0 {
+		data = trimmed
+	}
+	text, err := textfile.Decode(data)
+	if err != nil {
+		return "", fmt.Errorf("cannot read it as PEM: %w", err)
+	}
 	// An environment variable keeps the escapes that a properties file would have resolved.
-	return strings.NewReplacer(`\n`, "\n", `\r`, "\n", "\r", "\n").Replace(text)
+	return strings.NewReplacer(`\n`, "\n", `\r`, "\n").Replace(text), nil
 }
 
 // pemBlocks accepts any white space in place of line breaks, as Kafka does and encoding/pem does not: PEM inside a
@@ -48,8 +58,12 @@ func pemBlocks(text string) (blocks []pemBlock) {
 }
 
 func parsePEM(data []byte) (*Store, error) {
+	text, err := pemText(data)
+	if err != nil {
+		return nil, err
+	}
 	store := &Store{isPEM: true, rejected: map[rejection]bool{}}
-	blocks := pemBlocks(pemText(data))
+	blocks := pemBlocks(text)
 	for i, b := range blocks {
 		switch {
 		case !b.complete && i == len(blocks)-1: // the file may be half written, and a renewal must wait for the rest

@@ -97,13 +97,16 @@ func revocationDER(data []byte) (der []byte, err error) {
 	if isBinary(data) {
 		return data, nil
 	}
-	text := pemText(data)
+	if bytes.ContainsAny(data, "\x02\x06") { // the tags of a number and an object identifier
+		return nil, errors.New("the file has both text and binary data; convert each list to PEM with openssl crl")
+	}
+	text, err := pemText(data)
+	if err != nil {
+		return nil, err
+	}
 	blocks := pemBlocks(text)
 	if strings.Count(text, pemEnd) > len(blocks) {
 		return nil, errors.New("a PEM block has no BEGIN line; copy it again from BEGIN to END")
-	}
-	if strings.ContainsAny(text, "\x02\x06") { // the tags of a number and an object identifier
-		return nil, errors.New("the file has both text and binary data; convert each list to PEM with openssl crl")
 	}
 	for _, block := range blocks {
 		switch {

@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"io"
 	"maps"
+	"os"
 	"regexp"
 	"strings"
 
@@ -64,6 +65,9 @@ const (
 // make retention delete records. Inspect validates the topics' keys and values.
 func ReadConfigs(r io.Reader) (Configs, error) {
 	text, err := textfile.Read(r, maxConfigFile)
+	if file, ok := r.(*os.File); ok && err != nil {
+		err = fmt.Errorf("%s: %w", file.Name(), err)
+	}
 	if err != nil {
 		return Configs{}, fmt.Errorf("topic configurations: %w", err)
 	}

@@ -14,6 +14,7 @@ import (
 	"gregor/broker/internal/core/kafkaerr"
 	"gregor/broker/internal/operate/console/web"
 	"gregor/broker/internal/operate/inspect/recordview"
+	"gregor/internal/files/textfile"
 	"gregor/internal/keyhash"
 	"gregor/internal/schema/recordjson"
 	"gregor/internal/schema/schemaclient"
@@ -186,7 +187,7 @@ func parseRecords(body []byte, schemas schemaclient.Choice) (records []recordvie
 		Time: func(text string) (time.Time, error) { return web.ParseRecordTime(text, now) },
 	}
 	parser := recordjson.Parser{JSONKeys: schemas.Key != "", JSONValues: schemas.Value != ""}
-	err = parser.Request(bytes.TrimPrefix(body, []byte("\uFEFF")), limits, func(in recordjson.Record) {
+	err = parser.Request(textfile.TrimMark(body), limits, func(in recordjson.Record) {
 		r := recordview.NewRecord{Key: in.Key, Value: in.Value, Timestamp: in.Timestamp}
 		if in.Partition >= 0 {
 			r.Partition = new(in.Partition)

@@ -1,7 +1,6 @@
 package recordweb
 
 import (
-	"bytes"
 	"fmt"
 	"net/http"
 	"slices"
@@ -10,6 +9,7 @@ import (
 	"gregor/broker/internal/operate/console/web"
 	"gregor/broker/internal/operate/inspect/recordview"
 	"gregor/broker/internal/operate/inspect/schemaview"
+	"gregor/internal/files/textfile"
 	"gregor/internal/protocol"
 	"gregor/internal/schema/schemaclient"
 	"gregor/log/batch"
@@ -100,7 +100,7 @@ func applySchemas(
 
 func encodeNewRecord(encoder schemaclient.Encoder, choice schemaclient.Choice, r *recordview.NewRecord) (err error) {
 	if choice.Value != "" {
-		r.Value = bytes.TrimPrefix(r.Value, []byte("\uFEFF"))
+		r.Value = textfile.TrimMark(r.Value)
 	}
 	r.Headers = slices.DeleteFunc(r.Headers, func(h batch.RecordHeader) bool { return choice.Replaces(h.Key) })
 	r.Key, r.Value, err = encoder.Encode(r.Key, r.Value)

@@ -8,6 +8,7 @@ import (
 	"gregor/broker/internal/operate/console/ui"
 	"gregor/broker/internal/operate/console/web"
 	"gregor/broker/internal/operate/inspect/schemaview"
+	"gregor/internal/files/textfile"
 	"gregor/internal/schema"
 	"gregor/internal/schema/schemaclient"
 )
@@ -128,5 +129,5 @@ func (f schemaForm) proposal() (schemaview.Proposal, error) {
 	return p, nil
 }
 
-// trimPasted removes the spaces, line ends and byte order marks that come with pasted text.
-func trimPasted(text string) string { return strings.Trim(text, " \t\r\n\uFEFF") }
+// trimPasted removes the spaces, line ends and byte order mark that come with pasted text.
+func trimPasted(text string) string { return strings.Trim(textfile.TrimMark(text), " \t\r\n") }

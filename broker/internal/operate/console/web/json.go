@@ -15,6 +15,8 @@ import (
 	"unicode/utf8"
 
 	"github.com/go-json-experiment/json/jsontext"
+
+	"gregor/internal/files/textfile"
 )
 
 // MaxBody is the size limit of JSON bodies and forms that carry no records.
@@ -76,7 +78,7 @@ func (r *Request) ReadJSON(v any, limit int64) error {
 	if err != nil {
 		return err
 	}
-	body = bytes.TrimPrefix(body, []byte("\uFEFF"))
+	body = textfile.TrimMark(body)
 	if !utf8.Valid(body) { // the decoder would replace the bytes without a word
 		return BadRequest("the body is not UTF-8; save it in that encoding")
 	}

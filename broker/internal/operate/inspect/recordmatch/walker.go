@@ -7,6 +7,8 @@ import (
 	"strings"
 
 	"github.com/go-json-experiment/json/jsontext"
+
+	"gregor/internal/files/textfile"
 )
 
 const (
@@ -37,7 +39,7 @@ func (w *walker) match(value []byte) (all, isJSON bool) {
 	if len(value) > schemaPrefixBytes && value[0] == 0 {
 		value = value[schemaPrefixBytes:]
 	}
-	value = bytes.Trim(bytes.TrimPrefix(value, []byte("\ufeff")), space)
+	value = bytes.Trim(textfile.TrimMark(value), space)
 	if len(value) == 0 || value[0] != '{' && value[0] != '[' {
 		return false, false
 	}

@@ -1,7 +1,6 @@
 package oauth
 
 import (
-	"bytes"
 	"crypto/ecdsa"
 	"crypto/ed25519"
 	"crypto/rsa"
@@ -13,6 +12,8 @@ import (
 
 	"github.com/MicahParks/jwkset"
 	"github.com/golang-jwt/jwt/v5"
+
+	"gregor/internal/files/textfile"
 )
 
 const (
@@ -47,7 +48,7 @@ type keyMembers struct{ Kid, Kty, Use, Alg, Crv, N, E, X, Y string }
 // parseKeys skips the keys that it cannot use, as RFC 7517 asks.
 func parseKeys(document []byte) (*keySet, error) {
 	var published struct{ Keys []json.RawMessage }
-	if json.Unmarshal(bytes.TrimPrefix(document, []byte("\ufeff")), &published) != nil || published.Keys == nil {
+	if json.Unmarshal(textfile.TrimMark(document), &published) != nil || published.Keys == nil {
 		return nil, errors.New(`the document is not a key set of the form {"keys":[...]}; ` +
 			"use the jwks_uri of the provider's OpenID configuration")
 	}

@@ -7,7 +7,7 @@ import (
 	"fmt"
 	"io"
 
-	"golang.org/x/text/transform"
+	"gregor/internal/files/textfile"
 )
 
 const bufferSize = 256 << 10
@@ -29,20 +29,13 @@ type LineReader struct {
 	splitCR bool // the input turned out to have CR in place of LF
 }
 
-// NewLineReader reads lines of up to limit bytes. Unless raw is set, it drops a byte order mark and the CR of CRLF,
-// and converts UTF-16 and UTF-32LE to UTF-8. To do so it waits for the first byte. It also splits at CR if the input
-// has no LF within the limit.
+// NewLineReader reads lines of up to limit bytes. Unless raw is set, it decodes as [textfile.NewReader] does, drops the
+// CR of CRLF, and splits at CR if the input has no LF within the limit.
 func NewLineReader(in io.Reader, limit int, raw bool) *LineReader {
-	r := &LineReader{in: bufio.NewReaderSize(in, bufferSize), limit: limit, raw: raw, end: []byte{'\n'}}
-	if raw {
-		return r
+	if !raw {
+		in = textfile.NewReader(bufio.NewReaderSize(in, bufferSize)) // the decoder would read only 4 KiB at a time
 	}
-	// Looking at one byte only means that a short first line on a terminal is not held back.
-	var first []byte
-	if first, r.err = r.in.Peek(1); r.err == nil && bytes.Contains([]byte{0xef, 0xfe, 0xff}, first) {
-		r.in = bufio.NewReaderSize(transform.NewReader(r.in, markDecoder(r.in)), bufferSize)
-	}
-	return r
+	return &LineReader{in: bufio.NewReaderSize(in, bufferSize), limit: limit, raw: raw, end: []byte{'\n'}}
 }
 
 // SplitAt makes delimiter the only line ending. It must be called before Next.

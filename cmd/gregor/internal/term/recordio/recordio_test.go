@@ -15,6 +15,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"gregor/cmd/gregor/internal/term/terminal"
+	"gregor/internal/files/textfile"
 )
 
 func readLines(in io.Reader, limit int, raw bool) (lines []string, err error) {
@@ -57,7 +58,7 @@ func TestInvalidWideTextIsNotConverted(t *testing.T) {
 		"\xfe\xff\x00a\x00\n\xd8\x00\x07\n", "\xff\xfea\x00\n\x00b", "\xff\xfea\x00\n\x00\x3d\xd8",
 		"\xff\xfe\x00\x00a\x00\x00\x00\n\x00\x00\x00\x00\x00\x11\x00",
 	} {
-		if got, err := readLines(strings.NewReader(text), 100, false); err != errNotWideText || !slices.Equal(got, []string{"a"}) {
+		if got, err := readLines(strings.NewReader(text), 100, false); err != textfile.ErrInvalid || !slices.Equal(got, []string{"a"}) {
 			t.Errorf("%q: got %q, %v", text, got, err)
 		}
 	}
