@@ -83,7 +83,7 @@ metadata:
     app.kubernetes.io/name: gregor
   annotations:
     gregor/chart: "gregor"
-    checksum/pod: "9bcd640e23fcadaab79c1a6d20dbb16ff8f9572f15c68ed03f9877b527bc99d0"
+    checksum/pod: "64e538a64820417d4f01095b0e09a5c9719feb9c86b1dffbcf6deaa71a6f6c3f"
 spec:
   replicas: 1
   serviceName: gregor
@@ -153,7 +153,7 @@ spec:
           # A new cluster creates these users by itself, and a single broker does not.
           if [ "$CLUSTERED" = false ] && [ "$LOGINS" = true ]; then
             for user in admin broker; do
-              gregor user add "$user" --replace --password-file "/etc/gregor/auth/$user-password" --config "$settings"
+              gregor security user create "$user" --replace --password-file "/etc/gregor/auth/$user-password" --config "$settings"
             done
           fi
           exec gregor serve --config "$settings" "$@"

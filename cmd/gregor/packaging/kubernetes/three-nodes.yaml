@@ -117,7 +117,7 @@ metadata:
     app.kubernetes.io/name: gregor
   annotations:
     gregor/chart: "gregor"
-    checksum/pod: "96d37ff73f9bdf978125e4257889fa9b0f0a4b3a2db8404794f8d4aa7cd15926"
+    checksum/pod: "87d574c26027f2226b11b0da533b572d055f3594a587ef846496d2a6b4531caa"
 spec:
   replicas: 3
   serviceName: gregor
@@ -187,7 +187,7 @@ spec:
           # A new cluster creates these users by itself, and a single broker does not.
           if [ "$CLUSTERED" = false ] && [ "$LOGINS" = true ]; then
             for user in admin broker; do
-              gregor user add "$user" --replace --password-file "/etc/gregor/auth/$user-password" --config "$settings"
+              gregor security user create "$user" --replace --password-file "/etc/gregor/auth/$user-password" --config "$settings"
             done
           fi
           exec gregor serve --config "$settings" "$@"

@@ -42,7 +42,7 @@ timeout 60 $as_gregor gregor serve --config $config 2>&1 |
 chown gregor $data/gregor-meta.db
 start $as_gregor gregor serve --config $config
 consume
-setpriv --reuid nobody gregor reload --pid "$broker" 2>&1 | grep 'may not reload'
+setpriv --reuid nobody gregor config reload --pid "$broker" 2>&1 | grep 'may not reload'
 stop
 
 # A container may run as root on another user's volume, without the right to change its user.

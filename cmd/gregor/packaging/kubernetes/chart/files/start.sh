@@ -30,7 +30,7 @@ rm -f /dev/shm/stopped
 # A new cluster creates these users by itself, and a single broker does not.
 if [ "$CLUSTERED" = false ] && [ "$LOGINS" = true ]; then
 	for user in admin broker; do
-		gregor user add "$user" --replace --password-file "/etc/gregor/auth/$user-password" --config "$settings"
+		gregor security user create "$user" --replace --password-file "/etc/gregor/auth/$user-password" --config "$settings"
 	done
 fi
 exec gregor serve --config "$settings" "$@"
