@@ -27,8 +27,18 @@ func TestPackagedLinks(t *testing.T) {
 	pages := map[string]page{}
 	visit(t, installed, pages, "README.md")
 
+	// The changelog has moved into the manual.
+	const changelog = "CHANGELOG.md"
+	if got, want := len(pages[changelog].links), len(readPage(t, root, changelog).links); got != want {
+		t.Errorf("%s has %d of its %d links", changelog, got, want)
+	}
+	delete(pages, changelog)
+
 	for name, packaged := range pages {
 		source := readPage(t, root, "docs/"+name)
+		for i, link := range source.links {
+			source.links[i] = strings.Replace(link, "../"+changelog, changelog, 1)
+		}
 		within := slices.DeleteFunc(source.links, func(link string) bool {
 			return strings.HasPrefix(link, strings.Repeat("../", 1+strings.Count(name, "/")))
 		})
