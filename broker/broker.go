@@ -111,7 +111,7 @@ func (b *Broker) Reload(ctx context.Context, layers ...config.Layer) (Reloaded, 
 	return b.instance.Reload(ctx, layers...)
 }
 
-// Handle implements wire.Handler for a broker that has started.
+// Handle implements wire.Handler for a broker that has started. Its types may change with package wire.
 func (b *Broker) Handle(ctx context.Context, req *wire.Request) wire.Reply {
 	return b.instance.Handle(ctx, req)
 }

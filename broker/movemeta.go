@@ -41,6 +41,9 @@ var ErrRunning = offline.ErrRunning
 // MetadataTree is the metadata of a cluster, as nodes in the schema that Kafka has in ZooKeeper.
 type MetadataTree = meta.Tree
 
+// ErrNoNode reports that a MetadataTree has no node at a path.
+var ErrNoNode = meta.ErrNoNode
+
 // View calls do with the tree that a broker with these settings would use: ZooKeeper's if zookeeper.connect is set, or
 // else the one in the data directory, whose broker must be stopped.
 func (m *MetadataTools) View(ctx context.Context, do func(MetadataTree) error) error {

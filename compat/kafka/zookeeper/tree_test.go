@@ -20,7 +20,7 @@ import (
 	"gregor/compat/peer"
 )
 
-// TestTree runs the tests of package broker/internal/controlplane/zookeeper/zk that need a ZooKeeper: the contract that both metadata trees keep.
+// TestTree runs the tests of package zk that need a ZooKeeper: the contract that both metadata trees keep.
 func TestTree(t *testing.T) {
 	t.Parallel()
 	args := []string{"test", "-vet=off", "-count=1", "-tags=invariants", "-v", "./broker/internal/controlplane/zookeeper/zk"}

@@ -20,7 +20,7 @@ type NewTopic struct {
 	// Partitions and Replication are -1 for the default, and with an Assignment.
 	Partitions  int32
 	Replication int16
-	// Assignment chooses the replicas by hand; empty leaves it to the controller.
+	// Assignment chooses the replicas by hand; empty leaves it to the planner.
 	Assignment []Assignment
 	// Config is the topic's own keys. A nil value is an error that is reported for the topic.
 	Config map[string]*string
