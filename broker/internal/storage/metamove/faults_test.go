@@ -310,7 +310,7 @@ func TestMovedBefore(t *testing.T) {
 	move(t, from, to, false)
 	goOn(t, to)
 	want := text(nodesOf(t, to))
-	if p, err := mover(from, to, false).Carry(t.Context()); err != nil || !p.Done || changes(p) != 0 || text(nodesOf(t, to)) != want {
+	if p, err := mover(from, to, false).Carry(t.Context()); err != nil || !p.Done || p.Changes() != 0 || text(nodesOf(t, to)) != want {
 		t.Errorf("%+v, %v; or the target changed", p, err)
 	}
 	further := open(t)

@@ -117,7 +117,7 @@ func TestMove(t *testing.T) {
 		must(t, b.Multi(t.Context(), meta.DeleteOp("/brokers/topics/a/partitions/0/state", meta.AnyVersion), meta.SetOp("/config/topics/a", []byte("new"), meta.AnyVersion)))
 		want := text(nodesOf(t, b))
 		p := move(t, b, a, oneStep)
-		if got := text(nodesOf(t, a)); got != want || changes(p) != 4 || p.Topics != 2 {
+		if got := text(nodesOf(t, a)); got != want || p.Changes() != 4 || p.Topics != 2 {
 			t.Errorf("moved back\n%s\nis\n%s; %+v", want, got, p)
 		}
 		if to, err := Moved(t.Context(), a); err != nil || to != "" {
@@ -139,7 +139,7 @@ func move(t *testing.T, from, to *place, oneStep bool) *Plan {
 	if runs(t, from) || !runs(t, to) {
 		t.Error("a broker would start on what was moved away, or not on what has come")
 	}
-	if again, err := m.Carry(t.Context()); err != nil || changes(again) != 0 || !again.Done || again.ClusterID != p.ClusterID {
+	if again, err := m.Carry(t.Context()); err != nil || again.Changes() != 0 || !again.Done || again.ClusterID != p.ClusterID {
 		t.Errorf("a second time it is %+v, %v", again, err)
 	}
 	return p
@@ -181,10 +181,7 @@ func TestConflicts(t *testing.T) {
 		t.Errorf("an older controller epoch: %+v, %v", p, err)
 	}
 	must(t, c.Multi(t.Context(), meta.SetOp(meta.ControllerEpochPath, meta.EncodeEpoch(9), meta.AnyVersion)))
-	if p, err := mover(a, c, false).Plan(t.Context()); err != nil || changes(p) != 0 {
+	if p, err := mover(a, c, false).Plan(t.Context()); err != nil || p.Changes() != 0 {
 		t.Errorf("a newer controller epoch: %+v, %v", p, err)
 	}
 }
-
-// changes returns how many nodes of the target change.
-func changes(p *Plan) int { return len(p.Create) + len(p.Set) + len(p.Delete) }

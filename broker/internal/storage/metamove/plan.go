@@ -39,6 +39,9 @@ type Plan struct {
 	ids   int32  // that the target is to count as generated
 }
 
+// Changes is how many nodes of the target change.
+func (p *Plan) Changes() int { return len(p.Create) + len(p.Set) + len(p.Delete) }
+
 // count finds out what is moved.
 func (p *Plan) count() (err error) {
 	for _, n := range p.nodes {
