@@ -50,8 +50,8 @@ func Decode(raw []byte) (string, error) {
 	}
 	text := strings.ReplaceAll(strings.ReplaceAll(string(decoded), "\r\n", "\n"), "\r", "\n")
 	if before, _, found := strings.Cut(text, "\x00"); found {
-		return "", fmt.Errorf("line %d has a NUL byte, so the file is UTF-16 without a byte order mark, in mixed encodings, "+
-			"binary or damaged; save it as UTF-8", strings.Count(before, "\n")+1)
+		return "", fmt.Errorf("line %d has a NUL byte, so the file is damaged, binary, in mixed encodings or UTF-16 without "+
+			"a byte order mark; if it is text, save it as UTF-8", strings.Count(before, "\n")+1)
 	}
 	// Concatenated files have a mark at the start of each part.
 	return strings.ReplaceAll(text, byteOrderMark, ""), nil

@@ -53,8 +53,7 @@ func TestProduceSplitsItsInput(t *testing.T) {
 	for i, tc := range []struct{ flags, stdin, want, warning string }{
 		{"", "a\rb\r", "=a|=b|", "end in CR"},
 		{"", "a\rb\n", "=a\rb|", "has a CR"},
-		{"", "a\x00b\x00", "=a\x00b\x00|", "UTF-16 without a byte order mark"},
-		{"--raw", "a\x00b\x00", "=a\x00b\x00|", ""},
+		{"", "a\x00b\x00", "=a\x00b\x00|", ""},
 		{"--raw", "a\rb\r", "=a\rb\r|", ""},
 		{"-K:", "k:a\n\nk:b\r\n \r\n", "k=a|k=b|", ""},
 		{`-D \0`, "\xff\xfea\r\n\x00b", "=\xff\xfea\r\n|=b|", ""},

@@ -183,9 +183,6 @@ func (o *options) warnOfMisreading(name string, number int, line []byte, splitsA
 	case number == 2 && splitsAtCR:
 		problem = "its lines end in CR, and each becomes a record; to send it as one record, use --whole-file"
 	case number > 1 || o.raw || o.delimiter != nil:
-	case bytes.IndexByte(line, 0) >= 0:
-		problem = "line 1 has a NUL byte, which stays in the record; if this is UTF-16 without a byte order mark, " +
-			"save it as UTF-8, and if it is binary, use --raw"
 	case bytes.IndexByte(line, '\r') >= 0:
 		problem = `line 1 has a CR, which stays in the record; if CR ends your lines, use --delimiter '\r'`
 	case o.schemas.Value == "" && recordio.IsKcatJSON(line):
