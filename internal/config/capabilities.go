@@ -17,6 +17,6 @@ const (
 	// TieredLogsCapability says that it knows of records below its first segment, with or without a store.
 	TieredLogsCapability = "tiered-logs"
 	// TieredMirrorCapability says that it has a remote store, and keeps the last batch of a mirror on its disk. Without
-	// that batch, it could not tell whether the source still has the same log.
+	// that batch, it could not tell whether the source still has the same log. Releases 0.7 and 0.8 look for it.
 	TieredMirrorCapability = "tiered-mirror"
 )

@@ -33,7 +33,6 @@ type Cache struct {
 	byUse      *list.List // of *session, longest unused first
 	byValue    valueHeap  // least valuable first
 	partitions int        // of all sessions
-	evicted    uint64
 	ended      []*session // removed and not in use; see unlock
 }
 

@@ -78,7 +78,7 @@ func TestEviction(t *testing.T) {
 				return
 			}
 			wantError(t, c, request(old, 1), ErrUnknownID)
-			if s := c.Stats(); s.Evicted != 1 || s.Sessions != 1 || s.Partitions != tt.newSize {
+			if s := c.Stats(); s.Sessions != 1 || s.Partitions != tt.newSize {
 				t.Errorf("stats %+v", s)
 			}
 		})

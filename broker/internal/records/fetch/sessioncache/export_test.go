@@ -4,13 +4,11 @@ package sessioncache
 type Stats struct {
 	Sessions   int
 	Partitions int
-	// Evicted counts sessions that gave their slot to another.
-	Evicted uint64
 }
 
 // Stats returns the present numbers.
 func (c *Cache) Stats() Stats {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	return Stats{Sessions: len(c.sessions), Partitions: c.partitions, Evicted: c.evicted}
+	return Stats{Sessions: len(c.sessions), Partitions: c.partitions}
 }

@@ -52,7 +52,6 @@ func (c *Cache) insert(s *session, now time.Time) bool {
 			}
 		}
 		c.removeLocked(victim)
-		c.evicted++
 	}
 	s.id = c.newIDLocked()
 	c.sessions[s.id] = s
