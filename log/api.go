@@ -30,6 +30,9 @@ var (
 
 // CorruptError is damage below the recovery point: bytes that were once durable are invalid.
 type CorruptError struct {
+	// BeyondRepair is set once it is known that no intact copy exists; see SegmentID.SetBeyondRepair.
+	BeyondRepair bool
+
 	File string
 	Pos  int64 // file position of the damaged entry
 	Err  error

@@ -5,97 +5,70 @@ import (
 	"fmt"
 	"io"
 	"math"
-	"sync/atomic"
-	"time"
 
-	"gregor/internal/invariants"
 	"gregor/log/batch"
 	"gregor/log/vfs"
 )
 
-// offsetTrustMs is how long the offsets of batches are trusted after they were written or checked. Until then their
-// pages are almost certainly in the cache. Later they may come from the disk, with any damage that it has done.
-const offsetTrustMs = 60_000
-
-// untrustedEnd returns the position below which the offsets of s need a check, unless s.checked covers them. Readers
-// let the trust expire, so that appends pay nothing for it.
-func (s *segment) untrustedEnd() int64 {
-	now := time.Since(s.log.opened).Milliseconds()
-	if now-s.trustedSince.Load() >= invariants.Threshold[int64]("offset-trust", offsetTrustMs, 0) {
-		s.trustedFrom.Store(s.size.Load())
-		s.checked.packed.Store(0)
-		s.trustedSince.Store(now) // last, so that other readers do not rely on the old positions
-	}
-	return max(s.inherited, s.trustedFrom.Load())
-}
-
-// checkedRange is a range of positions in which the offsets of a segment are known to ascend. Both ends share one
-// atomic word, so that readers need no lock. A lost update only repeats a check.
-type checkedRange struct{ packed atomic.Int64 }
-
-func (c *checkedRange) load() (from, to int64) {
-	packed := c.packed.Load()
-	return packed >> 32, packed & math.MaxUint32
-}
-
-// covers reports whether the positions [from, to) and the batch before them are checked.
-func (c *checkedRange) covers(from, to int64) bool {
-	first, end := c.load()
-	return (first < from || first == 0) && to <= end
-}
-
-// add extends the range, or replaces it if the two do not touch.
-func (c *checkedRange) add(from, to int64) {
-	if first, end := c.load(); from <= end && first <= to {
-		from, to = min(from, first), max(to, end)
-	}
-	if from < to && to <= math.MaxInt32 {
-		c.packed.Store(from<<32 | to)
-	}
-}
-
-// readCheck compares the offsets of the batches of one read with those of their neighbours. No checksum covers a base
-// offset, and a consumer would mistake a wrong one for a gap left by compaction.
+// readCheck checks the batches of one read. It verifies their checksums, which many clients do not, and compares their
+// offsets with those of their neighbours. No checksum covers a base offset, and a consumer would mistake a wrong one
+// for a gap left by compaction.
 type readCheck struct {
 	segment *segment
 	limit   int64 // all offsets of the segment are lower
 	offset  int64 // the offset that was asked for
 	bytes   int   // how much to check beyond the start of the first batch
+	verify  bool  // check the checksums too
+	minOne  bool  // the first batch is sent even if it exceeds bytes
 }
 
-// run returns the position at which a read from first must stop because of damage. It fails if first may be the wrong
-// batch.
-func (c readCheck) run(file vfs.File, first entryPosition) (end int64, err error) {
+// run returns the position at which a read from first up to position end must stop, which is lower if there is damage.
+// It fails if first is damaged, or may be the wrong batch.
+func (c readCheck) run(file vfs.File, first entryPosition, end int64) (intact int64, err error) {
 	s := c.segment
 	untrusted := s.untrustedEnd()
-	size := s.size.Load()
-	to := min(first.pos+max(min(int64(c.bytes), size), 1), untrusted)
-	if untrusted == 0 || first.pos > untrusted || s.checked.covers(first.pos, to) {
-		return math.MaxInt64, nil
+	if untrusted == 0 || first.pos > untrusted {
+		return end, nil
 	}
+	to := min(first.pos+max(min(int64(c.bytes), end-first.pos), 1), untrusted)
+	c.verify = c.verify && first.size > 0 && (first.size <= c.bytes || c.minOne) // nobody can use a part of a batch
+	known, found := s.checked.at(first.pos)
+	if found && known.from == first.pos && first.pos > 0 && first.offset > c.offset {
+		known = checkedRange{} // only the batch before the range can show whether the gap is real
+	}
+	if known.to >= to {
+		return end, nil
+	}
+	size := s.size.Load()
 	// No batch follows the last of the log, so only the log end shows that its offset is too high.
 	if last := s.log.end.load(); last.segment == s.base && last.pos > first.pos && s.log.list.Load().active() == s {
 		size, c.limit = last.pos, last.offset
 	}
-	if end, err = c.scan(file, first, to, size); end <= first.pos {
+	if intact, err = c.scan(file, first, known, to, size); intact <= first.pos {
 		return 0, err
 	}
-	return end, nil
+	return min(intact, end), nil
 }
 
 // scan reports and returns the first damage between first and position to. If there is none, end is math.MaxInt64.
-func (c readCheck) scan(file vfs.File, first entryPosition, to, size int64) (end int64, err error) {
+// It resumes after known, unless that is zero.
+func (c readCheck) scan(
+	file vfs.File, first entryPosition, known checkedRange, to, size int64,
+) (end int64, err error) {
 	s := c.segment
-	from, _ := s.lookup(c.offset-1, size) // without an index, it is the start of the segment
-	from = max(from, s.seekPoints.Load().floor(c.offset).pos)
 	chunks := &s.log.handles.chunks
 	buf := chunks.get()
 	defer chunks.put(buf)
-	scan := scanner{file: file, pos: min(from, first.pos), end: size, buf: buf.b[:blockBytes]}
-	if first.size < chunkBytes { // jumping from header to header would defeat the kernel's read-ahead
-		scan.buf = buf.b[:min(to-scan.pos+blockBytes, chunkBytes)]
+	scan := scanner{file: file, pos: known.to, end: size, buf: buf.b}
+	from := known.to
+	if from == 0 {
+		start, _ := s.lookup(c.offset-1, size) // without an index, it is the start of the segment
+		start = max(start, s.seekPoints.Load().floor(c.offset).pos)
+		scan.pos, from = min(start, first.pos), first.pos
+	} else if from > size { // a truncation, after which the read is repeated
+		return math.MaxInt64, nil
 	}
-	if end, err = c.walk(&scan, first.pos, to); err == nil || end >= to && end > first.pos {
+	if end, err = c.walk(&scan, first, known.last, from, to); err == nil || end >= to && end > first.pos {
 		return math.MaxInt64, nil
 	}
 	scan.pos = end
@@ -104,19 +77,25 @@ func (c readCheck) scan(file vfs.File, first entryPosition, to, size int64) (end
 
 // walk returns the first damage that affects the positions [from, to). It begins before them, because the search passes
 // a batch whose offset is too low. It ends after them, because an offset that is too high shows only in the next batch.
-func (c readCheck) walk(scan *scanner, from, to int64) (pos int64, damage error) {
-	var last verifiedBatch // zero at the start, and after damage
-	var intactFrom int64
+// last is the batch before the scanner's position. It is zero if that is not known, as it is after damage.
+func (c readCheck) walk(
+	scan *scanner, first entryPosition, last verifiedBatch, from, to int64,
+) (pos int64, damage error) {
+	intactFrom := from
 	for {
-		at, floor := scan.pos, c.segment.base
+		at, before, floor := scan.pos, last, c.segment.base
 		if last.Size > 0 {
 			floor = last.LastOffset + 1
 		}
+		c.prepare(scan, first, from, to)
 		err := scan.next()
 		e := &scan.entry
 		var misplaced error
 		if err == nil {
 			misplaced = checkPlace(e, floor, c.limit)
+		}
+		if err == nil && misplaced == nil && scan.pos == from {
+			misplaced = c.checkPassed(scan, first)
 		}
 		switch {
 		case at < from && (err != nil || scan.pos > from): // the search has used the index to skip this damage
@@ -133,7 +112,7 @@ func (c readCheck) walk(scan *scanner, from, to int64) (pos int64, damage error)
 			last = verifiedBatch{}
 		default:
 			if last.Size == 0 && at > 0 {
-				intactFrom = scan.pos
+				intactFrom = max(scan.pos, from)
 			}
 			if e.BaseOffset <= c.offset {
 				damage = nil // the damage affects only offsets below the requested one
@@ -144,10 +123,32 @@ func (c readCheck) walk(scan *scanner, from, to int64) (pos int64, damage error)
 			return pos, damage
 		}
 		if at >= to || err == io.EOF {
-			c.segment.checked.add(intactFrom, at)
+			if c.verify && intactFrom < at {
+				c.segment.checked.add(checkedRange{from: intactFrom, to: at, last: before})
+			}
 			return at, nil
 		}
 	}
+}
+
+// prepare sets how the scanner reads its next batch. Those outside [from, to) are needed only for their headers.
+func (c readCheck) prepare(scan *scanner, first entryPosition, from, to int64) {
+	inside := from <= scan.pos && scan.pos < to
+	scan.verify = c.verify && inside
+	scan.aheadTo = scan.pos + 1
+	// Jumping from header to header would take more reads, and defeat the kernel's read-ahead.
+	if scan.verify || first.size < blockBytes || (inside && first.size < chunkBytes) {
+		scan.aheadTo = to
+	}
+}
+
+// checkPassed verifies the scanner's batch, which is the last that the search has passed, if a gap follows it. Its
+// count of offsets may be too low, which only the checksum shows.
+func (c readCheck) checkPassed(scan *scanner, first entryPosition) error {
+	if !c.verify || first.offset <= c.offset || scan.entry.Magic < 2 {
+		return nil
+	}
+	return scan.check(scan.at, scan.entry.Size)
 }
 
 // checkPlace fails unless the offsets of e lie in [floor, limit).
@@ -161,7 +162,10 @@ func checkPlace(e *batch.Entry, floor, limit int64) error {
 
 // checkGap returns the damage, if any, that explains why the batch at pos does not begin with offset.
 func (s *segment) checkGap(pos, offset int64) error {
-	if pos >= s.untrustedEnd() || s.checked.covers(pos, pos+1) {
+	if pos >= s.untrustedEnd() {
+		return nil
+	}
+	if known, _ := s.checked.at(pos); known.from < pos && pos < known.to {
 		return nil
 	}
 	slice, err := s.log.Fetch(FetchRequest{Offset: offset, Limit: ToLogEnd})
@@ -221,6 +225,6 @@ func (s *segment) checkOffsets(from, to int64, limit logPosition) error {
 		return err
 	}
 	check := readCheck{segment: s, limit: limit.offset, offset: from}
-	_, err = check.scan(file, first, max(first.pos, last.pos)+1, limit.pos)
+	_, err = check.scan(file, first, checkedRange{}, max(first.pos, last.pos)+1, limit.pos)
 	return err
 }

@@ -95,6 +95,9 @@ func (l *Log) Scrub(id SegmentID, o ScrubOptions) (Scrubbed, error) {
 		return Scrubbed{}, err
 	}
 	c.publishSeekPoints()
+	if len(c.found) > 0 {
+		c.segment.distrust()
+	}
 	if len(c.found) == 0 && c.indexes.wrong != nil {
 		return Scrubbed{Reindexed: c.indexes.wrong}, l.reindex(c.segment)
 	}
@@ -269,7 +272,7 @@ func (c *segmentCheck) addDamage(err error, pos, end, first, next int64) {
 		return
 	}
 	c.found = append(c.found, Damage{
-		CorruptError: CorruptError{c.segment.path(logExt), pos, err}, Segment: SegmentID{c.segment},
+		CorruptError: CorruptError{File: c.segment.path(logExt), Pos: pos, Err: err}, Segment: SegmentID{c.segment},
 		End: end, First: first, Next: next,
 	})
 }

@@ -50,12 +50,17 @@ func (s *segment) corrupt(pos int64, err error) error {
 	if s.log.syncFailed.Load() {
 		return s.log.Err() // the next Open restores the lost pages, or finds the damage
 	}
+	s.distrust()
 	s.log.damage.suspicion.segment.Store(s)
 	if report := s.log.damage.suspicion.report.Load(); report != nil {
 		(*report)()
 	}
-	return &CorruptError{File: s.path(logExt), Pos: pos, Err: err}
+	return &CorruptError{File: s.path(logExt), Pos: pos, Err: err, BeyondRepair: s.beyondRepair.Load()}
 }
+
+// SetBeyondRepair says whether it is known that the damage of the segment has no intact copy. Failed reads pass that
+// on, so that their callers know whether waiting can help.
+func (id SegmentID) SetBeyondRepair(known bool) { id.segment.beyondRepair.Store(known) }
 
 // Verify checks the checksums, offsets and leader epochs of the batches that Fetch returns for offset and maxBytes, as
 // a follower would. It checks at least one batch. Damage is a *CorruptError; the other errors are those of Fetch.

@@ -70,6 +70,7 @@
 //   - Log.flush
 //   - waiters.mu, a leaf
 //   - purges.mu, a leaf
+//   - checkedRanges.mu, a leaf
 //   - writers.mu, a leaf
 //   - HandleCache.mu, a leaf
 //   - the lock of the commit log

@@ -11,10 +11,13 @@ import (
 // FetchRequest says what Fetch is to read.
 type FetchRequest struct {
 	Offset int64
-	// MaxBytes bounds the slice. With math.MaxInt, Fetch checks only the first batch, and leaves the others to
-	// Slice.Headers.
+	// MaxBytes bounds the slice. With math.MaxInt, Fetch checks only the offset of the first batch, and verifies only
+	// the records that Trim keeps. Slice.Headers checks the other offsets.
 	MaxBytes int
-	Limit    ReadLimit
+	// Unverified leaves the checksums to a caller that verifies them itself, or that reads only headers.
+	Unverified bool
+	// Limit is where the records that may be read end.
+	Limit ReadLimit
 	// MinOne keeps the first batch whole, even if it is larger than MaxBytes.
 	MinOne bool
 	// Aborted asks for the aborted transactions among the records.
@@ -53,8 +56,8 @@ func (l *Log) Watermarks() Watermarks { return l.view(ToHighWatermark).Watermark
 
 // Fetch returns a slice of one segment, from the batch that holds r.Offset up to r.Limit. The slice is empty if the
 // offset is at or above the limit, and an offset outside [LocalStart, EndOffset] is ErrOffsetOutOfRange. The slice may
-// end inside a batch. It ends before a batch whose offset contradicts its neighbours, and reading that batch is a
-// *CorruptError.
+// end inside a batch. It ends before a batch whose checksum is wrong or whose offset contradicts its neighbours, and
+// reading that batch is a *CorruptError. Batches that were written or verified in the last minute are trusted.
 //
 // The records, the watermarks and the aborted transactions are those of one moment, whatever appends, retention,
 // compaction and truncation do during the call. After an error there is no slice, but the watermarks and End are set.
@@ -140,12 +143,12 @@ func (l *Log) readView(turns readTurns, v *view, r *FetchRequest, out *Fetched) 
 	if start, end := l.startIn(list), l.EndOffset(); r.Offset < start || r.Offset > end {
 		return fmt.Errorf("%w: %d is not in [%d, %d]", ErrOffsetOutOfRange, r.Offset, start, end)
 	}
-	checkBytes := r.MaxBytes
+	check := readCheck{offset: r.Offset, bytes: r.MaxBytes, verify: !r.Unverified, minOne: r.MinOne}
 	if r.MaxBytes == math.MaxInt {
-		checkBytes = 0
+		check.bytes, check.verify = 0, false
 	}
 	bound := l.trustedBound(v)
-	slice, err := list.slice(turns, r.Offset, checkBytes, bound)
+	slice, err := list.slice(turns, check, bound)
 	if err == nil && slice.Size == 0 && bound != v.bound && r.Offset < v.bound.offset {
 		return l.Err()
 	}
@@ -155,7 +158,7 @@ func (l *Log) readView(turns readTurns, v *view, r *FetchRequest, out *Fetched) 
 	}
 	transactional := true
 	if r.Trim != nil {
-		if out.Size, transactional, err = r.Trim(out.Slice); err != nil {
+		if transactional, err = list.trim(r, &out.Slice); err != nil {
 			return err
 		}
 	}
@@ -163,4 +166,23 @@ func (l *Log) readView(turns readTurns, v *view, r *FetchRequest, out *Fetched) 
 		out.Aborted, err = l.abortedFor(list, r.Offset, &out.Slice)
 	}
 	return err
+}
+
+// trim cuts a slice to what r.Trim keeps. If that has yet to be verified and is damaged, r.Trim gets the intact part.
+func (list segments) trim(r *FetchRequest, s *Slice) (transactional bool, err error) {
+	s.Size, transactional, err = r.Trim(*s)
+	if err != nil || s.Size == 0 || r.MaxBytes != math.MaxInt || r.Unverified {
+		return transactional, err
+	}
+	check := readCheck{
+		segment: s.seg, limit: list.limit(list.find(s.seg.base)), offset: r.Offset, bytes: s.Size, verify: true,
+	}
+	end := s.Pos + int64(s.Size)
+	intact, err := check.run(s.File, entryPosition{pos: s.Pos, size: s.FirstBatch, offset: s.Offset}, end)
+	if err != nil || intact == end {
+		return transactional, err
+	}
+	s.Size = int(intact - s.Pos)
+	s.Size, transactional, err = r.Trim(*s)
+	return transactional, err
 }

@@ -14,14 +14,14 @@ func (l *Log) changedSince(list *segments) bool {
 	return l.list.Load() != list
 }
 
-// slice returns the batches of one segment, from the one that holds offset up to bound.
-func (list segments) slice(turns readTurns, offset int64, checkBytes int, bound logPosition) (Slice, error) {
-	if offset >= bound.offset {
+// slice returns the batches of one segment, from the one that holds check.offset up to bound.
+func (list segments) slice(turns readTurns, check readCheck, bound logPosition) (Slice, error) {
+	if check.offset >= bound.offset {
 		return Slice{}, nil
 	}
 	// If compaction has removed the end of a segment, the read continues in the next one.
-	for i := max(list.find(offset), 0); i < len(list) && list[i].base <= bound.segment; i++ {
-		check := readCheck{segment: list[i], limit: list.limit(i), offset: offset, bytes: checkBytes}
+	for i := max(list.find(check.offset), 0); i < len(list) && list[i].base <= bound.segment; i++ {
+		check.segment, check.limit = list[i], list.limit(i)
 		s, err := list[i].slice(turns, check, bound)
 		if err != nil || s.Size > 0 {
 			s.Older = list[i].base < bound.segment
@@ -81,6 +81,6 @@ func (s *segment) locate(
 	if loaded := turns.load(file, first, end, check.bytes); loaded < end {
 		end, check.bytes = loaded, int(loaded-first.pos)
 	}
-	intact, err := check.run(file, first)
-	return first, min(end, intact), err
+	end, err = check.run(file, first, end)
+	return first, end, err
 }

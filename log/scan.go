@@ -20,6 +20,9 @@ type scanner struct {
 	end    int64 // position at which the scan stops
 	verify bool  // check every checksum
 
+	// aheadTo, unless it is 0, is the position beyond which a read takes only what is needed, and one more header.
+	aheadTo int64
+
 	buf  []byte // its length is the size of each read
 	from int64  // position of buf[0]
 	have int    // valid bytes in buf
@@ -50,7 +53,7 @@ func (s *scanner) next() error {
 		return fmt.Errorf("%w: %d bytes of %d", errCutOff, left, e.Size)
 	}
 	if s.verify {
-		if err := s.check(e.Size); err != nil {
+		if err := s.check(s.pos, e.Size); err != nil {
 			return err
 		}
 	}
@@ -95,8 +98,11 @@ func (s *scanner) nextHeader() (EntryHeader, error) {
 // bytes returns n bytes at pos, which are valid until the next call. n must not exceed len(buf).
 func (s *scanner) bytes(pos int64, n int) ([]byte, error) {
 	if pos < s.from || pos+int64(n) > s.from+int64(s.have) {
-		b := s.buf[:min(int64(len(s.buf)), s.end-pos)]
-		got, err := s.file.ReadAt(b, pos)
+		size := min(int64(len(s.buf)), s.end-pos)
+		if s.aheadTo > 0 {
+			size = min(size, max(s.aheadTo-pos, int64(n))+batch.EntryHeaderSize)
+		}
+		got, err := s.file.ReadAt(s.buf[:size], pos)
 		if got < n {
 			s.have = 0
 			return nil, &readError{noEOF(err)}
@@ -115,15 +121,17 @@ func (e *readError) Unwrap() error { return e.err }
 
 // check verifies the checksum of the entry at pos. An entry larger than the buffer is read in pieces, because its size
 // field may be damaged and must not decide an allocation.
-func (s *scanner) check(size int) error {
-	if size <= len(s.buf) {
-		b, err := s.bytes(s.pos, size)
+func (s *scanner) check(pos int64, size int) error {
+	// A scanner with aheadTo has no use for the bytes afterwards, so it need not read their beginning again.
+	inPieces := s.aheadTo > 0 && size > blockBytes && pos+int64(size) > s.from+int64(s.have)
+	if size <= len(s.buf) && !inPieces {
+		b, err := s.bytes(pos, size)
 		if err != nil {
 			return err
 		}
 		return batch.Verify(b)
 	}
-	head, err := s.bytes(s.pos, batch.HeaderSize)
+	head, err := s.bytes(pos, batch.HeaderSize)
 	if err != nil {
 		return err
 	}
@@ -132,13 +140,17 @@ func (s *scanner) check(size int) error {
 		stored, covered, table = binary.BigEndian.Uint32(head[batch.OverheadSize:]), batch.MagicPos, crc32.IEEETable
 	}
 	computed := uint32(0)
-	for pos, end := s.pos+covered, s.pos+int64(size); pos < end; {
-		b, err := s.bytes(pos, int(min(end-pos, int64(len(s.buf)))))
+	for at, end := pos+covered, pos+int64(size); at < end; {
+		piece := s.from + int64(s.have) - at // what the buffer has is not read again
+		if piece <= 0 {
+			piece = int64(len(s.buf))
+		}
+		b, err := s.bytes(at, int(min(end-at, piece)))
 		if err != nil {
 			return err
 		}
 		computed = crc32.Update(computed, table, b)
-		pos += int64(len(b))
+		at += int64(len(b))
 	}
 	if computed != stored {
 		return fmt.Errorf("%w: crc is %08x, the bytes have %08x", batch.ErrCorrupt, stored, computed)

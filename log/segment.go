@@ -55,7 +55,7 @@ type segment struct {
 	// The batches from position trustedFrom on were written, and those in checked were checked, after trustedSince,
 	// which counts milliseconds from Log.opened. See untrustedEnd.
 	trustedFrom, trustedSince atomic.Int64
-	checked                   checkedRange
+	checked                   checkedRanges
 
 	// The indexes of a sealed segment that Open found are loaded on first use, by loadIndexes.
 	loadMu    sync.Mutex
@@ -68,6 +68,8 @@ type segment struct {
 
 	// deleteHorizon is when the first tombstone of a sealed segment expires. It is 0 until the segment has been read.
 	deleteHorizon atomic.Int64
+
+	beyondRepair atomic.Bool // see SegmentID.SetBeyondRepair
 
 	seekPoints atomic.Pointer[seekPoints] // nil unless Scrub has found damage
 	fillers    atomic.Pointer[fillers]    // see leadingFillers

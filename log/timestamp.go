@@ -137,6 +137,9 @@ func (s *segment) searchBatch(q *timeQuery, scan *scanner, file vfs.File) (Times
 	if err != nil {
 		return TimestampOffset{}, false, fmt.Errorf("reading %s: %w", s.path(logExt), err)
 	}
+	if err := batch.Verify(b); err != nil {
+		return TimestampOffset{}, false, s.corrupt(scan.at, err)
+	}
 	offset, ts, ok, err := q.batch.Search(b, q.ts, q.start)
 	if err != nil {
 		return TimestampOffset{}, false, s.corrupt(scan.at, err)
