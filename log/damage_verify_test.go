@@ -71,6 +71,21 @@ func TestReadEndsBeforeAWrongChecksum(t *testing.T) {
 	}
 }
 
+// After a clean stop, Open reads the last batches without their checksums.
+func TestBatchesThatOpenHasPassedAreVerified(t *testing.T) {
+	o, size := inheritedLog(t)
+	path := testDir + "/" + fileName(3*inheritedPerSegment, logExt)
+	data, err := vfs.ReadFile(o.FS, path, 1<<20)
+	must(t, err)
+	data[len(data)-size/2] ^= 1
+	must(t, writeFile(o.FS, path, data))
+	l := mustOpen(t, o)
+	defer l.Abandon()
+	if _, err := fetchedSize(l, FetchRequest{Offset: l.EndOffset() - 1, MinOne: true}); !errors.Is(err, batch.ErrCorrupt) {
+		t.Errorf("a read of the damaged last batch ends with %v", err)
+	}
+}
+
 func TestReadOfHeadersVouchesForNoRecords(t *testing.T) {
 	l, size := verifiedLog(t, options(newFS(t)), 5, 50)
 	flipStoredBits(t, l, 2*size-5, 1)

@@ -145,6 +145,9 @@ func (r *recovery) load(s *segment) (damage, err error) {
 		return nil, err
 	}
 	s.inherited = from.pos + int64(from.size)
+	if r.headersOnly {
+		s.inherited = size
+	}
 	return r.loadFrom(s, from)
 }
 

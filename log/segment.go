@@ -50,7 +50,7 @@ type segment struct {
 	// recovered is when the segment was read after an unclean stop, in milliseconds; 0 if it was not.
 	recovered  int64
 	lastSearch lastSearch
-	// inherited is the position below which this process has neither written nor scanned the batches. See readCheck.
+	// inherited is the position below which this process has neither written nor verified the batches. See readCheck.
 	inherited int64
 	// The batches from position trustedFrom on were written, and those in checked were checked, after trustedSince,
 	// which counts milliseconds from Log.opened. See untrustedEnd.
