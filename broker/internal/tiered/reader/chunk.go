@@ -2,7 +2,10 @@ package reader
 
 import (
 	"errors"
+	"fmt"
+	"io"
 	"sort"
+	"sync/atomic"
 	"syscall"
 	"time"
 
@@ -13,12 +16,17 @@ import (
 // markBytes is the distance between the marks of a chunk, and so about the most that a read scans.
 const markBytes = 8 << 10
 
+// trustTime is how long a chunk is trusted after a check. Later its pages may come from the disk, with any damage that
+// it has done.
+const trustTime = time.Minute
+
 // chunk is a run of whole, checked batches of a segment. It is the File of the slices that are read from it.
 type chunk struct {
 	vfs.File
 	reader *Reader
 	key    key
 	contents
+	checked atomic.Pointer[time.Time] // when its batches were last verified
 
 	// These are guarded by Reader.mu.
 	size     int64 // as counted in the cache
@@ -72,6 +80,9 @@ func (c *chunk) OffsetAfter(pos int64) (int64, bool) {
 
 // slice returns the batches that end in [from, to).
 func (c *chunk) slice(from, to int64) (log.Slice, error) {
+	if err := c.verifyIfDue(); err != nil {
+		return log.Slice{}, c.reader.cannotRead(c, err)
+	}
 	first, err := c.seek(from)
 	if err != nil {
 		return log.Slice{}, err
@@ -84,6 +95,31 @@ func (c *chunk) slice(from, to int64) (log.Slice, error) {
 		File: c, Pos: first.Pos, Size: int(after.Pos - first.Pos),
 		Offset: first.BaseOffset, FirstBatch: first.Size, Older: true,
 	}, nil
+}
+
+// verifyIfDue checks the batches in the cache again, once the trust in them has expired.
+func (c *chunk) verifyIfDue() error {
+	now := time.Now()
+	if now.Sub(*c.checked.Load()) < trustTime {
+		return nil
+	}
+	stored, buffer := io.NewSectionReader(c.File, 0, c.length), make([]byte, min(c.length, bufferBytes))
+	check := checker{
+		from: border{offset: c.marks[0].offset, exact: true},
+		size: c.length, rest: c.length, maxBatch: c.length, lastOffset: c.next - 1,
+		more: func() ([]byte, error) {
+			n, err := io.ReadAtLeast(stored, buffer, 1)
+			return buffer[:n], err
+		},
+	}
+	if err := check.run(); err != nil {
+		return fmt.Errorf("the cached copy is damaged: %v", err) // not wrapped, because the object may be intact
+	}
+	if check.next != c.next {
+		return fmt.Errorf("the cached copy ends at offset %d instead of %d", check.next, c.next)
+	}
+	c.checked.Store(new(now))
+	return nil
 }
 
 // seek finds the first batch that ends at or after offset, or else the end of the chunk.

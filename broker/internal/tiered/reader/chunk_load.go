@@ -50,6 +50,7 @@ func (r *Reader) keepChunk(l *load, file vfs.File, found contents) *chunk {
 		File: file, reader: r, key: l.key, contents: found,
 		size: l.size, state: awaited, loaded: now, used: now, previous: l.previous,
 	}
+	c.checked.Store(&now)
 	if l.wanted.IsZero() {
 		c.state = readAhead
 	}

@@ -50,6 +50,25 @@ func TestNoFlippedBitReachesAReader(t *testing.T) {
 	})
 }
 
+func TestDamagedCacheIsLoadedAgain(t *testing.T) {
+	run(t, func(f *fixture) {
+		p := f.upload(1, []int{1000, 1000}, nil)
+		f.must(f.read(p, 0))
+		keepInUse := func(d time.Duration) {
+			time.Sleep(d)
+			f.must(f.read(p, 0))
+		}
+		keepInUse(trustTime / 2)
+		f.mu.Lock()
+		for _, c := range f.cache.chunks {
+			_, err := c.WriteAt([]byte("rot!"), batch.HeaderSize+100)
+			f.must(err)
+		}
+		f.mu.Unlock()
+		keepInUse(trustTime / 2)
+	})
+}
+
 func TestBrokenObjectsAreNamed(t *testing.T) {
 	for i := range 3 {
 		for _, breakage := range []string{"missing", "short", "changed"} {
