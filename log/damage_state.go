@@ -1,6 +1,7 @@
 package log
 
 import (
+	"errors"
 	"fmt"
 	"math"
 	"slices"
@@ -61,6 +62,12 @@ func (s *segment) corrupt(pos int64, err error) error {
 // SetBeyondRepair says whether it is known that the damage of the segment has no intact copy. Failed reads pass that
 // on, so that their callers know whether waiting can help.
 func (id SegmentID) SetBeyondRepair(known bool) { id.segment.beyondRepair.Store(known) }
+
+// MayBeRepaired reports whether err is damage of which an intact copy may exist.
+func MayBeRepaired(err error) bool {
+	damage, ok := errors.AsType[*CorruptError](err)
+	return ok && !damage.BeyondRepair
+}
 
 // Verify checks the checksums, offsets and leader epochs of the batches that Fetch returns for offset and maxBytes, as
 // a follower would. It checks at least one batch. Damage is a *CorruptError; the other errors are those of Fetch.

@@ -85,7 +85,7 @@ type replayer struct {
 func (r *replayer) replayChunk(p *replica.Partition, from int64) (int64, error) {
 	slice, err := p.Log.Fetch(log.FetchRequest{
 		Offset: from, MaxBytes: invariants.Threshold("coordinator-load", loadChunk, 256),
-		Limit: log.ToLogEnd, MinOne: true,
+		Limit: log.ToLogEnd, MinOne: true, Unverified: true,
 	})
 	if err != nil || slice.Size == 0 {
 		return from, err

@@ -53,7 +53,7 @@ func measureSegment(l *log.Log, s Span) (size, next int64, err error) {
 		return 0, s.To, err
 	}
 	// This comes second, so that it sees all that first has.
-	after, err := l.Fetch(log.FetchRequest{Offset: s.To, Limit: log.ToHighWatermark, MinOne: true})
+	after, err := l.Fetch(log.FetchRequest{Offset: s.To, Limit: log.ToHighWatermark, MinOne: true, Unverified: true})
 	defer after.Release()
 	if err != nil || after.Segment() == first.Segment() {
 		return after.Pos - first.Pos, s.To, err

@@ -58,6 +58,8 @@ type errorCode struct {
 
 // Of returns the Kafka error for err: the one that err wraps, or else the one in errorCodes. Damaged or unreadable
 // files are KAFKA_STORAGE_ERROR and anything else is UNKNOWN_SERVER_ERROR. It returns nil for nil.
+//
+// Many clients stop at CORRUPT_MESSAGE, so stored records get it only once it is known that no repair will come.
 func Of(err error) *kerr.Error {
 	if err == nil {
 		return nil
@@ -66,14 +68,19 @@ func Of(err error) *kerr.Error {
 	if errors.As(err, &kafka) {
 		return kafka
 	}
+	if damage, ok := errors.AsType[*log.CorruptError](err); ok {
+		if damage.BeyondRepair {
+			return kerr.CorruptMessage
+		}
+		return kerr.KafkaStorageError
+	}
 	for _, m := range errorCodes() {
 		if errors.Is(err, m.err) {
 			return m.code
 		}
 	}
-	var corrupt *log.CorruptError
 	var file *fs.PathError // such as a segment that was deleted by hand or has the wrong owner
-	if errors.As(err, &corrupt) || errors.As(err, &file) {
+	if errors.As(err, &file) {
 		return kerr.KafkaStorageError
 	}
 	return kerr.UnknownServerError

@@ -200,6 +200,7 @@ func (s *Scrubber) forget(id log.SegmentID, announce bool) {
 	if d == nil {
 		return
 	}
+	id.SetBeyondRepair(false)
 	if announce {
 		s.logger.Info("a damaged segment has been replaced, restored or deleted", "partition", d.partition.String(),
 			"file", d.damage[0].File)

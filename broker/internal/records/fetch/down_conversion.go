@@ -282,11 +282,12 @@ func (c *downConversion) release() {
 
 // conversionError maps a failed conversion to the error that the client gets.
 func conversionError(err error) error {
-	var damage *log.CorruptError
 	switch {
 	case errors.Is(err, batch.ErrCodec):
 		return kerr.UnsupportedCompressionType
-	case errors.As(err, &damage), errors.Is(err, batch.ErrInvalid), errors.Is(err, batch.ErrCorrupt):
+	case errors.As(err, new(*log.CorruptError)):
+		return err // its code depends on whether a repair may come
+	case errors.Is(err, batch.ErrInvalid), errors.Is(err, batch.ErrCorrupt):
 		return fmt.Errorf("stored batch cannot be converted: %w: %w", kerr.CorruptMessage, err)
 	}
 	return err

@@ -88,7 +88,8 @@ func (f *fetch) read() {
 			f.readPart(i)
 		}
 		f.bytesRead += p.size()
-		failed, full := p.errorCode != 0 && !p.failedInStore(), p.size() >= int(p.MaxBytes) && p.withheld == nil
+		failed := p.errorCode != 0 && !p.failedInStore() && !p.awaitsRepair
+		full := p.size() >= int(p.MaxBytes) && p.withheld == nil
 		// A log whose disk has failed gets no more records, and a watch on it would fire again and again.
 		offline := p.partition != nil && p.partition.Log != nil && p.partition.Log.Err() != nil
 		if failed || full || offline || p.diverging || p.redirected || p.inOlderSegment() {
@@ -121,6 +122,7 @@ func (f *fetch) readPart(i int) {
 			err = kerr.NotLeaderForPartition
 		}
 	}
+	p.awaitsRepair = !p.forFollower() && log.MayBeRepaired(err)
 	if err != nil {
 		p.release()
 		p.fail(f.readError(p, err))
@@ -193,12 +195,6 @@ func (f *fetch) readRecords(p *partitionFetch, maxBytes int) error {
 func (f *fetch) readError(p *partitionFetch, err error) error {
 	if errors.Is(err, log.ErrClosed) && p.partition.Topic.Deleted() {
 		return unknownTopic(f.client.Version, nil)
-	}
-	// The kernel can drop the pages of a failing sync before the log hears of the failure. Such records are not
-	// damaged, and many clients stop at CORRUPT_MESSAGE.
-	l := p.partition.Log // nil for a replica that could not be opened
-	if l != nil && errors.As(err, new(*log.CorruptError)) && p.readOffset() >= l.RecoveryPoint() {
-		return kerr.KafkaStorageError
 	}
 	return err
 }

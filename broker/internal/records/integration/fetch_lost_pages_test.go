@@ -11,6 +11,7 @@ import (
 	"gregor/broker"
 	"gregor/broker/internal/testkit/brokertest"
 	"gregor/broker/internal/testkit/kafkatest"
+	"gregor/internal/testkit/waittest"
 	"gregor/log/batch"
 	"gregor/log/vfs"
 	"gregor/log/vfs/faultfs"
@@ -43,7 +44,8 @@ func TestOnlySyncedRecordsAreCalledCorrupt(t *testing.T) {
 			brokertest.Must(t, err)
 			_, err = segment.Write(make([]byte, len(records)))
 			brokertest.Must(t, err, segment.Close())
-			kafkatest.WantCode(t, "fetch", c.Fetch("a", 0, 0, 0).ErrorCode, want)
+			kafkatest.WantCode(t, "the first fetch", c.Fetch("a", 0, 0, 0).ErrorCode, kerr.KafkaStorageError)
+			waittest.Until(t, func() error { return waittest.Equal(c.Fetch("a", 0, 0, 0).ErrorCode, want.Code) })
 		})
 	}
 }

@@ -19,6 +19,9 @@ import (
 // The request then queues again, which lets acknowledgements and other partitions in.
 const maxReads = 16
 
+// readsAhead is for how many reads verifyAhead provides, since other members read while it runs.
+const readsAhead = 4
+
 // acquire locks records for p, within what is left of its request's limits. If there are none, or other requests have
 // waited for longer, p is queued, unless this is its last attempt.
 func (s *sharePartition) acquire(p *partitionRequest, last bool) error {
@@ -136,6 +139,19 @@ func (s *sharePartition) acquireNext(p *partitionRequest) error {
 		want *= 2
 	}
 	return nil
+}
+
+// verifyAhead has the log verify the old records that follow those of p. The next reads then need not do that while
+// they hold the share partition. It must be called without that lock.
+func (p *partitionRequest) verifyAhead() {
+	if len(p.acquired) == 0 || !p.records.slice.BeforeOldRecords() {
+		return
+	}
+	next, _ := p.partition.Log.Fetch(log.FetchRequest{ // the read that reaches damage reports it
+		Offset: p.acquired[len(p.acquired)-1].Last + 1, MaxBytes: readsAhead * p.records.size,
+		Limit: log.ToHighWatermark, MinOne: true, InTurn: true, Reader: diskturn.Reader{Work: diskturn.Consumers},
+	})
+	next.Release()
 }
 
 // remoteLoad is a load from tiered storage that the records at an offset wait for.

@@ -10,6 +10,7 @@ import (
 	"gregor/broker/internal/replication/replica"
 	"gregor/internal/limits/quota"
 	"gregor/internal/protocol/topickey"
+	"gregor/log"
 )
 
 // The values of ShareAcquireMode (KIP-1206).
@@ -75,9 +76,10 @@ func (r *request) fetch(now time.Time) bool {
 		case p.added: // "latest" must be chosen now, and not when a response has room
 			p.fetchErr = r.visit(p, func(s *sharePartition) error { return s.touch(p) })
 		}
-		// The error of a closed partition lasts, and clients retry it without a pause. So it does not end the wait.
+		// These errors last, and clients retry them without a pause. So they do not end the wait.
 		_, closed := errors.AsType[replica.ClosedError](p.fetchErr)
-		finished = finished || (p.fetchErr != nil && !closed) || len(p.acquired) > 0
+		lasts := closed || log.MayBeRepaired(p.fetchErr)
+		finished = finished || (p.fetchErr != nil && !lasts) || len(p.acquired) > 0
 	}
 	return finished
 }
@@ -90,6 +92,7 @@ func (r *request) hasRoom(p *partitionRequest) bool {
 func (r *request) acquire(p *partitionRequest, last bool) {
 	// A response that has records is sent now, so there is no point in queueing for more.
 	p.fetchErr = r.visit(p, func(s *sharePartition) error { return s.acquire(p, last || r.bytes > 0) })
+	p.verifyAhead()
 	r.bytes += p.records.size
 	r.limits.bytes -= p.records.size
 	r.limits.records -= int(p.acquiredCount())

@@ -111,6 +111,8 @@ func TestSameDamageInAllReplicasIsReportedAndKept(t *testing.T) {
 			}
 		}
 		c.WaitForISR(topic, 0, 1, 2)
+		refused := c.Brokers[1].Dial().Fetch(topic, 0, 0, 0)
+		kafkatest.WantCode(t, "a consumer, while a copy may come", refused.ErrorCode, kerr.KafkaStorageError)
 
 		// One restored copy is enough for all.
 		brokertest.Must(t, os.WriteFile(c.segment(2), intact, 0o644))

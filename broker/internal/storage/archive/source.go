@@ -39,7 +39,7 @@ func (src *Source) copyTo(ctx context.Context, out io.Writer, r Range) (Content,
 	for next := r.From; next < r.Next; {
 		read, err := src.Log.Fetch(log.FetchRequest{
 			Offset: next, MaxBytes: math.MaxInt32, Limit: log.ToLastStable, MinOne: true, Aborted: true,
-			InTurn: true, Reader: reader,
+			Unverified: true, InTurn: true, Reader: reader,
 		})
 		if err != nil {
 			return content, nil, err

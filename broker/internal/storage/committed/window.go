@@ -120,7 +120,7 @@ func (w *window) readBetween(l Log, from, to int64) (size int, floor int64, err 
 		})
 		return size, from, err
 	}
-	last, err := l.Fetch(log.FetchRequest{Offset: to - 1, Limit: log.ToHighWatermark, MinOne: true})
+	last, err := l.Fetch(log.FetchRequest{Offset: to - 1, Limit: log.ToHighWatermark, MinOne: true, Unverified: true})
 	if err != nil {
 		return 0, from, err
 	}
@@ -166,6 +166,7 @@ func (w *window) read(l Log, offset int64, maxBytes int, sizeOf func(log.Slice) 
 	}
 	out, err := l.Fetch(log.FetchRequest{
 		Offset: offset, MaxBytes: maxBytes, Limit: log.ToHighWatermark, MinOne: true, Aborted: true, Trim: fill,
+		Unverified: true, // Reader verifies the batches that it reaches
 	})
 	defer out.Release()
 	if out.Size == 0 {

@@ -48,7 +48,7 @@ func readHeader(l wholelog.Log, offset int64) (h batch.Header, aborted bool, err
 		return slice.Size, h.Transactional() && !h.Control(), err
 	}
 	out, err := l.Fetch(log.FetchRequest{
-		Offset: offset, Limit: log.ToLastStable, MinOne: true, Aborted: true, Trim: parse,
+		Offset: offset, Limit: log.ToLastStable, MinOne: true, Aborted: true, Trim: parse, Unverified: true,
 	})
 	defer out.Release()
 	if err == nil && out.Size == 0 {

@@ -69,6 +69,10 @@ func (c *cursor) load(offset int64) error {
 	if errors.Is(err, log.ErrOffsetOutOfRange) || err == nil && slice.Size == 0 {
 		return nil
 	}
+	if damage, ok := errors.AsType[*log.CorruptError](err); ok && damage.BeyondRepair {
+		c.noteDamage(damage.Err)
+		return nil
+	}
 	if err != nil {
 		return err
 	}
