@@ -81,7 +81,8 @@ func TestBatchesThatOpenHasPassedAreVerified(t *testing.T) {
 	must(t, writeFile(o.FS, path, data))
 	l := mustOpen(t, o)
 	defer l.Abandon()
-	if _, err := fetchedSize(l, FetchRequest{Offset: l.EndOffset() - 1, MinOne: true}); !errors.Is(err, batch.ErrCorrupt) {
+	_, err = fetchedSize(l, FetchRequest{Offset: l.EndOffset() - 1, MinOne: true})
+	if !errors.Is(err, batch.ErrCorrupt) {
 		t.Errorf("a read of the damaged last batch ends with %v", err)
 	}
 }

@@ -121,8 +121,8 @@ func TestCleanerDamage(t *testing.T) {
 	if s.Failures != 1 {
 		t.Errorf("counters %+v", s)
 	}
-	if got := read(t, c, "bad"); len(strings.Fields(got)) < 20 {
-		t.Errorf("the damaged log was changed: %s", got)
+	if got, err := os.ReadFile(file); string(got) != string(content) {
+		t.Errorf("the damaged segment was changed, and has %d of %d bytes: %v", len(got), len(content), err)
 	}
 	b.AwaitStuck(problem.CompactionStalled, "topic bad partition 0")
 	b.DeleteTopic("bad")
