@@ -56,8 +56,8 @@ func (s *Scrubber) damageItem(p *replica.Partition, segments []*damagedSegment, 
 	down := slices.DeleteFunc(slices.Clone(l.Replicas), live.IsLive)
 	item := decision.Item{
 		Topic: p.Topic.Name, Partition: new(p.Index), State: fmt.Sprint(p.Topic.ID, down),
-		Stake: fmt.Sprintf("offsets %s are damaged, and no intact copy has been found; consumers that verify checksums "+
-			"stop there", describePlaces(all)),
+		Stake: fmt.Sprintf("offsets %s are damaged, and no intact copy has been found; consumers stop there",
+			describePlaces(all)),
 	}
 	if slices.ContainsFunc(segments, func(d *damagedSegment) bool { return d.rebuild }) {
 		item.Stake = fmt.Sprintf("offsets %s are damaged, and cannot be repaired in place", describePlaces(all))
@@ -74,7 +74,7 @@ func (s *Scrubber) damageItem(p *replica.Partition, segments []*damagedSegment, 
 		item.Choices = append(item.Choices, decision.Advice(fmt.Sprintf(
 			"skip the first damage: move each group to offset %d, as gregor group reset --help shows", all[0].Next)))
 	}
-	if slices.ContainsFunc(all, func(d log.Damage) bool { return !d.Salvageable }) {
+	if !canSalvage(all) {
 		salvage = decision.Advicef("cut out only the damaged batches: %s prints the steps",
 			advice.Command("cluster scrub", advice.Operand(p.Topic.Name)))
 	}

@@ -100,7 +100,14 @@ func fixFor(p *replica.Partition, d log.Damage, left []log.Damage) advice.Text {
 	if !canTrim {
 		return advice.Textf("%s, or %s", skip, cutOut(d, left, end))
 	}
+	if canSalvage(left) {
+		return advice.Textf("%s, give up all records before it with %s, or %s", skip, trim(d.Next), cutOut(d, left, end))
+	}
 	return advice.Textf("%s, or give up all records before it with %s", skip, trim(d.Next))
+}
+
+func canSalvage(all []log.Damage) bool {
+	return !slices.ContainsFunc(all, func(d log.Damage) bool { return !d.Salvageable })
 }
 
 // cutOut says how to take all damage out of a segment whose offsets are below end. Where that must be done by hand, the
@@ -109,9 +116,9 @@ func fixFor(p *replica.Partition, d log.Damage, left []log.Damage) advice.Text {
 func cutOut(d log.Damage, all []log.Damage, end int64) advice.Text {
 	const byHand = "cut out the damage: stop the broker, %sstart the broker and do what %s " +
 		"says about the missing offsets, which can cost the earlier records too if a transaction was open there"
-	if !slices.ContainsFunc(all, func(d log.Damage) bool { return !d.Salvageable }) {
-		return advice.Textf("cut out the damage with %s, which can cost the earlier records too if a transaction was "+
-			"open there", decision.Command(problem.DamagedSegment.Name))
+	if canSalvage(all) {
+		return advice.Textf("cut out the damage with %s and its choice salvage, which can cost the earlier records "+
+			"too if a transaction was open there", decision.Command(problem.DamagedSegment.Name))
 	}
 	if len(all) > 0 && all[0].Pos < d.Pos {
 		return advice.Textf("cut out the damage with the steps for offset %d, which cover the whole file", all[0].First)

@@ -219,7 +219,7 @@ func TestSingleBrokerReportsDamageUntilItIsGone(t *testing.T) {
 		path := damageValue(t, dir, "b")
 		passes := scrubStats(b).Passes
 		waittest.For(t, func() bool { return scrubStats(b).Passes > passes+2 })
-		want := []string{path, "offsets 0 to 0", "gregor topic trim b -p 0 --before 1"}
+		want := []string{path, "offsets 0 to 0", "gregor topic trim b -p 0 --before 1", "salvage"}
 		lacks := func(part string) bool { return !strings.Contains(problems(b), part) }
 		if slices.ContainsFunc(want, lacks) || strings.Count(logs.String(), "segment is damaged") != 1 {
 			t.Fatalf("problems: %s\nlog: %s", problems(b), logs)
