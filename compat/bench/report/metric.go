@@ -124,6 +124,14 @@ func singleMetrics() []Metric {
 			Metric{name + "/ratio", "… share of the bare loop", "", atLeast(0.85)},
 		)
 	}
+	for _, size := range [][2]string{{"16k", "16 KiB"}, {"1m", "1 MiB"}} {
+		name := "old-backlog-" + size[0]
+		m = append(m,
+			Metric{name + "/gb", "fetch of old records from page cache, batches of " + size[1], "GB/s", nil},
+			Metric{name + "/cpu", "… broker CPU", "s/GB", most(1)},
+			Metric{name + "/fresh-cpu", "… broker CPU while they were fresh", "s/GB", nil},
+		)
+	}
 	for _, codec := range []string{"none", "gzip"} {
 		for _, conns := range []int{1, 8} {
 			name := fmt.Sprintf("fetch-v2-%s-%d", codec, conns)

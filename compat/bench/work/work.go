@@ -83,6 +83,7 @@ func All() []Workload {
 		{Name: "produce-one-in-flight", Stage: Stream, Run: produceOneInFlight, Long: true, Cold: true},
 		{Name: "raw-produce-8x64k", Stage: Stream, Run: rawProduce8x64k},
 		{Name: "raw-fetch", Stage: Stream, Run: rawFetch, NoSyncs: true},
+		{Name: "old-backlog", Stage: Stream, Run: oldBacklog, NoSyncs: true},
 		{Name: "backlog", Stage: Stream, Run: coldBacklog},
 		{Name: "fetch-v2", Stage: Stream, Run: fetchV2, Old: true},
 		{Name: "groups-1000", Stage: Stream, Run: groups1000},
