@@ -133,6 +133,41 @@ func (m *Manager) measure(k Kind, l limit, v float64, now time.Time) time.Durati
 	return wait
 }
 
+// Borrow is Use for a client that must not be kept waiting now. The wait becomes a debt of its share, which Owed reports.
+// The meter alone would forget a debt that is longer than its windows.
+func (m *Manager) Borrow(k Kind, user, client string, v float64, now time.Time) time.Duration {
+	if !m.Any(k) {
+		return 0
+	}
+	l, ok := m.table.find(k, user, client)
+	if !ok {
+		return 0
+	}
+	wait := m.measure(k, l, v, now)
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	b := &m.of(usage{k, l.share}, now).bucket
+	b.refill(now, l.rate, 0)
+	b.tokens = min(b.tokens, -l.rate*wait.Seconds())
+	return wait
+}
+
+// Owed returns how long the share of a client needs, at its present rate, to pay what it has borrowed.
+func (m *Manager) Owed(k Kind, user, client string, now time.Time) time.Duration {
+	if !m.Any(k) {
+		return 0
+	}
+	l, ok := m.table.find(k, user, client)
+	if !ok {
+		return 0
+	}
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	b := &m.of(usage{k, l.share}, now).bucket
+	b.refill(now, l.rate, 0)
+	return m.seconds(-b.tokens / l.rate)
+}
+
 // Undo takes back what Use recorded, for an answer that is not given.
 func (m *Manager) Undo(k Kind, user, client string, v float64, now time.Time) {
 	l, ok := m.table.find(k, user, client)

@@ -143,6 +143,25 @@ func TestFetchQuotaThrottlesWithoutCostingADelivery(t *testing.T) {
 	}
 }
 
+func TestFetchQuotaHoldsBackJobsAndNotAcknowledgements(t *testing.T) {
+	j := startJobs(t)
+	j.write(strings.Repeat("x", 10_000), "y")
+	a, b := j.worker("a"), j.worker("b")
+	a.ID, b.ID = "slow", "slow"
+	j.admin.SetQuota("slow", quota.Consume, 10)
+	r := a.fetch()
+	wantResponse(t, r, "0-0/1")
+	if r.ThrottleMillis > r.AcquisitionLockTimeoutMillis/10 {
+		t.Fatalf("the throttle is %d ms, and the lock lasts for %d ms", r.ThrottleMillis, r.AcquisitionLockTimeoutMillis)
+	}
+	b.wantFetch("", noWait)
+	a.wantAck(nil, acks(0, 0, accept))
+	a.wantFetch("", noWait)
+
+	j.admin.SetQuota("slow", quota.Consume, 1e9)
+	waittest.Until(t, func() error { return waittest.Equal(describe(b.fetch(noWait)), "1-1/1") })
+}
+
 func TestRights(t *testing.T) {
 	t.Parallel()
 	b := brokertest.Start(t, t.TempDir(), settings(append(brokertest.WithUsers("admin", "alice"),

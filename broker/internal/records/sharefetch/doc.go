@@ -16,7 +16,7 @@
 //     altered or deleted.
 //   - A member needs READ on the group and on each topic. Rights are checked again after a wait.
 //   - A response that exceeds the fetch quota is sent all the same, because its records are locked and their delivery
-//     is counted. The client is throttled afterwards.
+//     is counted. Those who share the quota then get no records until it has caught up, but can acknowledge.
 //
 // Locks, outermost first:
 //   - sharePartition.mu: held over events of the machine and reads of batch headers, but never over a sync

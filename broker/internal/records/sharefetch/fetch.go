@@ -56,7 +56,12 @@ func (r *request) fetch(now time.Time) bool {
 		return true // the next request is told why
 	}
 	last := !now.Before(r.deadline)
-	if r.limits.minBytes > 1 && !last {
+	pause := r.pause()
+	r.heldBack = pause > 0
+	if r.heldBack {
+		r.answerWithin(pause)
+		defer r.leaveAll() // so that it takes no turn from other requests
+	} else if r.limits.minBytes > 1 && !last {
 		if !r.hasMinBytes() {
 			return false
 		}
@@ -81,12 +86,24 @@ func (r *request) fetch(now time.Time) bool {
 		lasts := closed || log.MayBeRepaired(p.fetchErr)
 		finished = finished || (p.fetchErr != nil && !lasts) || len(p.acquired) > 0
 	}
+	if r.bytes > 0 {
+		quotas := r.handler.config.Quotas
+		r.overQuota = quotas.Borrow(quota.Consume, r.req.Principal.Name, r.req.ClientID, float64(r.bytes), time.Now())
+	}
 	return finished
+}
+
+// pause returns for how long the member gets no records.
+func (r *request) pause() time.Duration {
+	return r.handler.config.Quotas.Owed(quota.Consume, r.req.Principal.Name, r.req.ClientID, time.Now())
 }
 
 // hasRoom reports whether the response can take records of p. Each partition with records keeps a file open.
 func (r *request) hasRoom(p *partitionRequest) bool {
-	return r.bytes == 0 || r.limits.records > 0 && r.limits.bytes > 0 && !p.partition.Log.ShortOfFiles()
+	if r.heldBack {
+		return false
+	}
+	return r.bytes == 0 || (r.limits.records > 0 && r.limits.bytes > 0 && !p.partition.Log.ShortOfFiles())
 }
 
 func (r *request) acquire(p *partitionRequest, last bool) {

@@ -36,6 +36,9 @@ type request struct {
 	first    int    // index of the partition that is read first
 	bytes    int    // of the acquired batches
 
+	heldBack  bool          // the present attempt must acquire nothing
+	overQuota time.Duration // how long the quota needs for the acquired batches
+
 	// unanswered counts the partitions whose acknowledgements are being written. Any goroutine may lower it.
 	unanswered atomic.Int32
 	// onlyAcks is set once the response waits for nothing else.

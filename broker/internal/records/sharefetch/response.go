@@ -12,7 +12,6 @@ import (
 	"gregor/broker/internal/records/leaderhint"
 	"gregor/broker/internal/server/listeners"
 	"gregor/internal/invariants"
-	"gregor/internal/limits/quota"
 	"gregor/log/diskturn"
 	"gregor/wire"
 )
@@ -52,12 +51,12 @@ func (r *request) reply() wire.Reply {
 		}
 	}
 	body.leaders = hints.Nodes
-	reply := wire.Reply{Body: body}
-	if quotas := h.config.Quotas; r.bytes > 0 && quotas.Any(quota.Consume) {
-		reply.Mute = quotas.Use(quota.Consume, r.req.Principal.Name, r.req.ClientID, float64(r.bytes), time.Now())
-	}
-	return reply
+	return wire.Reply{Body: body, Mute: min(r.overQuota, body.lockDuration/throttlesPerLock)}
 }
+
+// throttlesPerLock limits a throttle to a small part of the lock's time, because the muted connection must carry the
+// acknowledgements. The quota is kept by handing out no records; the throttle only tells the client why.
+const throttlesPerLock = 30
 
 // currentLeader returns the field CurrentLeader. Clients look at it only beside NOT_LEADER_OR_FOLLOWER, and then take
 // anything but -1 for a hint. Kafka leaves it at zero otherwise.
