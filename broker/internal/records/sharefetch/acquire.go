@@ -133,6 +133,9 @@ func (s *sharePartition) acquireNext(p *partitionRequest) error {
 			p.records = s.reader.keep(slice, p.acquired)
 			p.records.disk = l.Disk()
 			s.reader.verifyRepeated(l, p.acquired)
+			if p.acquired[0].DeliveryCount >= s.settings.DeliveryLimit {
+				s.noteLastDelivery(p.request)
+			}
 			return nil
 		}
 		slice.Release()
@@ -152,6 +155,18 @@ func (p *partitionRequest) verifyAhead() {
 		Limit: log.ToHighWatermark, MinOne: true, InTurn: true, Reader: diskturn.Reader{Work: diskturn.Consumers},
 	})
 	next.Release()
+}
+
+// noteLastDelivery keeps further records from the member of r while it holds the one that it has just acquired.
+func (s *sharePartition) noteLastDelivery(r *request) {
+	member, began := r.turn.Member, s.handler.clock()
+	holds := func() (time.Duration, bool) {
+		s.mu.Lock()
+		defer s.mu.Unlock()
+		return s.handler.clock() - began, s.machine != nil && s.machine.HoldsLastDelivery(member)
+	}
+	r.turn.LastDelivery.Store(&holds)
+	r.heldBack = true
 }
 
 // remoteLoad is a load from tiered storage that the records at an offset wait for.

@@ -94,7 +94,16 @@ func (r *request) fetch(now time.Time) bool {
 }
 
 // pause returns for how long the member gets no records.
+//
+// One that holds a record for the last time gets no other, from any partition. If either crashed the member, both could
+// be given up. The fetch is answered early for the same reason as in enqueue.
 func (r *request) pause() time.Duration {
+	if holds := r.turn.LastDelivery.Load(); holds != nil {
+		if held, ok := (*holds)(); ok {
+			return max(held/4, time.Millisecond)
+		}
+		r.turn.LastDelivery.CompareAndSwap(holds, nil)
+	}
 	return r.handler.config.Quotas.Owed(quota.Consume, r.req.Principal.Name, r.req.ClientID, time.Now())
 }
 

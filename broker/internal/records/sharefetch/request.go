@@ -36,7 +36,7 @@ type request struct {
 	first    int    // index of the partition that is read first
 	bytes    int    // of the acquired batches
 
-	heldBack  bool          // the present attempt must acquire nothing
+	heldBack  bool          // the present attempt must acquire nothing more
 	overQuota time.Duration // how long the quota needs for the acquired batches
 
 	// unanswered counts the partitions whose acknowledgements are being written. Any goroutine may lower it.

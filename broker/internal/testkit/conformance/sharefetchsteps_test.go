@@ -300,17 +300,16 @@ func playLocks(s *scriptRun) {
 func playDeliveryLimit(s *scriptRun) {
 	topic := s.topic("t", 1)
 	s.write(topic, 0, 4)
-	for _, limit := range []int{2, 5} {
-		a := s.worker(s.group(fmt.Sprint(limit), fromEarliest,
-			fmt.Sprint("share.delivery.count.limit=", limit)), "a", topic)
-		for left := 4 * limit; left > 0; {
-			first, last := a.awaitRecords(fmt.Sprint("with a limit of ", limit))
-			a.acknowledge(fmt.Sprint("releases with a limit of ", limit), ack(first, last, ackRelease))
-			left -= int(last - first + 1)
-		}
-		a.fetch("the limit is reached", expectingNothing)
-		a.awaitNoLag("all records are archived")
+	const limit = 5 // with a limit of 2, Kafka delivers a whole batch for the last time
+	a := s.worker(s.group(fmt.Sprint(limit), fromEarliest,
+		fmt.Sprint("share.delivery.count.limit=", limit)), "a", topic)
+	for left := 4 * limit; left > 0; {
+		first, last := a.awaitRecords(fmt.Sprint("with a limit of ", limit))
+		a.acknowledge(fmt.Sprint("releases with a limit of ", limit), ack(first, last, ackRelease))
+		left -= int(last - first + 1)
 	}
+	a.fetch("the limit is reached", expectingNothing)
+	a.awaitNoLag("all records are archived")
 }
 
 func playDeadLetters(s *scriptRun) {

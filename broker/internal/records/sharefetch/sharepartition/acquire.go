@@ -175,10 +175,10 @@ func (a *acquisition) takeAvailable() {
 func (p *Partition) isolationLimit(s *status) int64 {
 	threshold := max(2, (p.config.DeliveryLimit+1)/2)
 	switch {
-	case s.count < threshold:
-		return 0
 	case s.count == p.config.DeliveryLimit-1:
 		return 1
+	case s.count < threshold:
+		return 0
 	}
 	return max(1, s.origin.size>>(s.count-threshold+1))
 }

@@ -36,6 +36,17 @@ func (p *Partition) LockDeadline(member string) (deadline time.Duration, ok bool
 	return deadline, ok
 }
 
+// HoldsLastDelivery reports whether a member has yet to acknowledge a record that will not be delivered again.
+func (p *Partition) HoldsLastDelivery(member string) bool {
+	for i := range p.spans.list {
+		s := &p.spans.list[i]
+		if s.state == sharestate.Acquired && s.write == 0 && s.owner == member && s.count >= p.config.DeliveryLimit {
+			return true
+		}
+	}
+	return false
+}
+
 // Tick releases the records whose locks have expired, ends back-offs, and repeats what failed to be written.
 func (p *Partition) Tick(now time.Duration) Effects {
 	repair := p.repair && p.repairAt <= now

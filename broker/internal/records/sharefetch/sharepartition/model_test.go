@@ -92,7 +92,7 @@ func (m *model) deliver(f Fetch, acquired []Acquired) {
 			r.count, r.holder, r.deadline = a.DeliveryCount, f.Member, m.now+m.config.LockDuration
 		}
 	}
-	if f.RecordLimit && total > int64(f.MaxRecords) || lastTry && m.config.DeliveryLimit > 2 && total > 1 {
+	if f.RecordLimit && total > int64(f.MaxRecords) || lastTry && total > 1 {
 		m.Fatalf("%v is too much for %+v", acquired, f)
 	}
 }

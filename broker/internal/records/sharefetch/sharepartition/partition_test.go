@@ -94,11 +94,11 @@ func TestAcquire(t *testing.T) {
 			fetch a 10 => 0-1#2
 			fetch a 10 => 2#5
 			fetch a 10 => 3-4#2 5-9#1`,
-		"a limit of two delivers whole batches": `
+		"a limit of two has a last delivery of one record too": `
 			log 0-9
 			set limit 2
 			load 0 0-9:available:1
-			fetch a 10 => 0-9#2`,
+			fetch a 10 => 0#2`,
 	})
 }
 
@@ -207,7 +207,8 @@ func TestAcknowledge(t *testing.T) {
 			log 0-1
 			set limit 2
 			load 0 0-1:available:1
-			fetch a 5 => 0-1#2
+			fetch a 5 => 0#2
+			fetch a 5 => 1#2
 			ack a 1:release => w1(0+1 1:archived:2)`,
 	})
 }
@@ -269,7 +270,11 @@ func TestDeadLetters(t *testing.T) {
 			lettered 1`,
 		"exhausted": held + `tick 30 => w1(0+0 0-4:available:1)
 			ok 1
-			fetch a 5 => 0-4#2
+			fetch a 5 => 0#2
+			fetch a 5 => 1#2
+			fetch a 5 => 2#2
+			fetch a 5 => 3#2
+			fetch a 5 => 4#2
 			ack a 0-1:3,2 => w2(0+0 0-1:archiving:2)
 			tick 60 => w3(0+0 2-4:archiving:2)
 			ok 2 => done rejected(0#2) exhausted(1#2)

@@ -5,6 +5,7 @@ import (
 	"math"
 	"sync"
 	"sync/atomic"
+	"time"
 
 	"github.com/twmb/franz-go/pkg/kerr"
 
@@ -25,6 +26,10 @@ type Key struct {
 // Session is one share session.
 type Session struct {
 	Key
+	// LastDelivery is for the requests of the session: it tells them that the member may hold a record that will not be
+	// delivered again. The function returns for how long the member has held it, or false once it no longer does.
+	LastDelivery atomic.Pointer[func() (time.Duration, bool)]
+
 	closed atomic.Bool
 
 	// The other fields are guarded by Cache.mu.
