@@ -87,8 +87,6 @@ func (b *instance) startGroupsAndTransactions(s *services) {
 	b.testHook.Visit(&shareState)
 	groupRuntime := s.coordinators.runtime
 	groupRuntime.Earliest = s.controlPlane.compared.OffsetsTime
-	outOfTouch := func(isr []int32) bool { return s.replication.heartbeats.OutOfTouch(isr) }
-	b.testHook.Visit(&outOfTouch)
 	groups := groupcoord.New(groupcoord.Config{
 		Config:       groupRuntime,
 		Settings:     b.conf,
@@ -99,7 +97,7 @@ func (b *instance) startGroupsAndTransactions(s *services) {
 		Relay:        b.newRelay(),
 		Peers:        s.controlPlane.peers,
 		Metadata:     b.store.Tree,
-		OutOfTouch:   outOfTouch,
+		OutOfTouch:   b.outOfTouch(s),
 	})
 	b.replicas.Observe(groups.Observer())
 	b.replicas.Observe(txns.Observer())

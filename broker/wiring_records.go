@@ -102,7 +102,15 @@ func (b *instance) serveLogOffsets(s *services) {
 	handler.KeepStart = b.life.lostEnds.KeepStart
 	handler.BeforeLookup = fetch.NoteOffsetLookup
 	handler.MayBeReplaced = func() bool { return s.replication.heartbeats.MayBeReplaced() }
+	handler.Metadata, handler.OutOfTouch = b.store.Tree, b.outOfTouch(s)
 	b.router.Add(logend.Serve(catalog, transfer.Serve(catalog, handler.Routes()))...)
+}
+
+// outOfTouch returns the function of leadcheck.Check. The heartbeats need not exist yet.
+func (b *instance) outOfTouch(s *services) func(isr []int32) bool {
+	outOfTouch := func(isr []int32) bool { return s.replication.heartbeats.OutOfTouch(isr) }
+	b.testHook.Visit(&outOfTouch)
+	return outOfTouch
 }
 
 // startDeadLetters starts the writer of the share groups' dead-letter topics. It has connections of its own, so that a

@@ -17,10 +17,11 @@
 //
 // The rest is for changes of leader and for failures:
 //
-//	transfer  replicates acknowledged records before a planned change of leader
-//	liveness  notices killed and silent brokers before their sessions end
-//	lostend   keeps a log that has lost its end from giving its offsets to other records
-//	logend    asks replicas where their logs end, before an election
+//	transfer   replicates acknowledged records before a planned change of leader
+//	liveness   notices killed and silent brokers before their sessions end
+//	leadcheck  keeps a leader that was replaced unnoticed from giving old offsets
+//	lostend    keeps a log that has lost its end from giving its offsets to other records
+//	logend     asks replicas where their logs end, before an election
 //
 // Package integration tests all of these in running brokers.
 package replication

@@ -5,7 +5,6 @@ import (
 	"slices"
 	"sort"
 	"strings"
-	"time"
 
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
@@ -13,8 +12,7 @@ import (
 	"gregor/broker/internal/coordinator/groupcoord/group"
 	"gregor/broker/internal/core/api"
 	"gregor/broker/internal/core/kafkaerr"
-	"gregor/broker/internal/core/metatree"
-	"gregor/internal/meta"
+	"gregor/broker/internal/replication/leadcheck"
 )
 
 // The first versions of OffsetFetch with a feature.
@@ -22,9 +20,6 @@ const (
 	fetchTopLevelErrorVersion = 2 // one error for the request instead of each partition; null topics ask for all
 	fetchBatchedVersion       = 8 // several groups, each with its own error
 )
-
-// confirmTimeout bounds the wait for the metadata in confirmLeadership.
-const confirmTimeout = time.Second
 
 type fetchedOffset = kmsg.OffsetFetchResponseGroupTopicPartition
 
@@ -104,24 +99,11 @@ func (c *Coordinator) fetchGroup(
 	return out
 }
 
-// confirmLeadership keeps a coordinator that was replaced during a pause or a cut from giving old offsets. A write
-// would fail there, but a read has nothing to notice. The metadata is asked only while the heartbeats give cause.
+// confirmLeadership keeps a coordinator that was replaced during a pause or a cut from giving old offsets.
 func (p *shard) confirmLeadership(ctx context.Context) *kerr.Error {
-	c, lead := &p.c.config, p.Partition.Leadership()
-	if !lead.Replicated() || !c.OutOfTouch(lead.ISR) {
-		return nil
-	}
-	ctx, cancel := context.WithTimeout(ctx, confirmTimeout)
-	defer cancel()
-	if metatree.Sync(ctx, c.Metadata) != nil {
+	check := leadcheck.Check{Metadata: p.c.config.Metadata, OutOfTouch: p.c.config.OutOfTouch}
+	if !check.Confirms(ctx, p.Partition) {
 		return kerr.NotCoordinator // the client looks for the coordinator again, and may find a successor
-	}
-	data, _, err := c.Metadata.Get(ctx, meta.PartitionStatePath(p.Partition.Topic.Name, p.Partition.Index))
-	if err != nil {
-		return kerr.NotCoordinator
-	}
-	if stored, err := meta.DecodePartitionState(data); err != nil || stored.LeaderEpoch > lead.Epoch {
-		return kerr.NotCoordinator
 	}
 	return nil
 }

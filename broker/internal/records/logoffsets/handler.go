@@ -9,6 +9,7 @@ import (
 	"gregor/broker/internal/records/workspace"
 	"gregor/broker/internal/replication/replica"
 	"gregor/internal/config"
+	"gregor/internal/meta"
 	"gregor/log/logdir"
 	"gregor/wire"
 )
@@ -30,6 +31,9 @@ type Handler struct {
 	KeepStart func(p *replica.Partition, start int64) bool
 	// MayBeReplaced reports whether this broker may have lost partitions without knowing it. It is required.
 	MayBeReplaced func() bool
+	// Metadata and OutOfTouch are those of leadcheck.Check. They are required.
+	Metadata   meta.Tree
+	OutOfTouch func(isr []int32) bool
 	// BeforeLookup, if set, is called on the connection's goroutine when a consumer asks the leader for an offset.
 	BeforeLookup func(*wire.ConnInfo, *replica.Partition)
 }

@@ -13,6 +13,7 @@ import (
 	"gregor/broker/internal/core/kafkaerr"
 	"gregor/broker/internal/records/workspace"
 	"gregor/broker/internal/replication/isr"
+	"gregor/broker/internal/replication/leadcheck"
 	"gregor/broker/internal/replication/replica"
 	"gregor/broker/internal/replication/syncbarrier"
 	"gregor/broker/internal/replication/wholelog"
@@ -31,7 +32,8 @@ import (
 //   - With several, a new leader may have a lower high watermark than its predecessor showed. Until it reaches the
 //     start of the leader's epoch, a lookup that depends on the end is OFFSET_NOT_AVAILABLE (KIP-207).
 //     So is a stable end that the next leader might not reach (see stableEndMayFall), and any end while this broker
-//     may have been replaced because its disk hangs or it is in a controlled shutdown.
+//     may have been replaced because its disk hangs or it is in a controlled shutdown, or while it is out of touch
+//     with the ISR and the metadata does not confirm its leadership.
 //   - If nothing is found, offset, timestamp and epoch are -1 and there is no error.
 //   - A lookup that may need tiered storage runs on another goroutine, and is REQUEST_TIMED_OUT if the store is away.
 
@@ -66,6 +68,7 @@ func (h *Handler) handleListOffsets(ctx context.Context, req api.Request) wire.R
 	}
 	debugger := r.ReplicaID == debuggerID
 	seen := api.SeenPartitions{}
+	leads := &leadcheck.Check{Metadata: h.Metadata, OutOfTouch: h.OutOfTouch}
 	var waits []syncbarrier.Wait
 	var remote []func(context.Context)
 	for i := range r.Topics {
@@ -89,7 +92,7 @@ func (h *Handler) handleListOffsets(ctx context.Context, req api.Request) wire.R
 			}
 			lookup := offsetLookup{
 				topic: t, in: p, version: r.Version, limit: limit, debugger: debugger,
-				workspace: h.Workspace, mayBeReplaced: h.MayBeReplaced,
+				workspace: h.Workspace, mayBeReplaced: h.MayBeReplaced, leads: leads,
 			}
 			h.announce(req.Conn, lookup)
 			var one offsetResult
@@ -144,6 +147,7 @@ type offsetLookup struct {
 	debugger  bool
 
 	mayBeReplaced func() bool
+	leads         *leadcheck.Check
 }
 
 // partition returns the local replica to look at.
@@ -219,7 +223,7 @@ func (l offsetLookup) offset(ctx context.Context) offsetResult {
 		return emptyResult(l.in, kerr.UnsupportedForMessageFormat)
 	}
 	// This is decided before the lookup, because the high watermark may catch up meanwhile.
-	behind := l.mayBeBehind(p)
+	behind := (at >= 0 || at == timeLatest || at == timeMax) && l.mayBeBehind(ctx, p)
 	if behind && (at == timeLatest || at == timeMax) {
 		return l.notAvailable()
 	}
@@ -243,12 +247,12 @@ func (l offsetLookup) offset(ctx context.Context) offsetResult {
 }
 
 // mayBeBehind reports whether another leader may have shown the client a higher end than this one has.
-func (l offsetLookup) mayBeBehind(p *replica.Partition) bool {
+func (l offsetLookup) mayBeBehind(ctx context.Context, p *replica.Partition) bool {
 	before := p.Leadership()
 	if l.limit == log.ToLogEnd || !before.Replicated() {
 		return false
 	}
-	if l.mayBeReplaced() || p.Log.HighWatermark() < p.EpochStart() {
+	if l.mayBeReplaced() || p.Log.HighWatermark() < p.EpochStart() || !l.leads.Confirms(ctx, p) {
 		return true
 	}
 	// EpochStart waits for a change of the role that is in progress, and is 0 on a follower.

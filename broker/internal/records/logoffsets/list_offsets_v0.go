@@ -21,7 +21,7 @@ func (l offsetLookup) segmentOffsets(ctx context.Context) offsetResult {
 	out.Partition = l.in.Partition
 	out.OldStyleOffsets = []int64{}
 	p, err := l.partition()
-	if err == nil && l.in.Timestamp == timeLatest && l.mayBeBehind(p) {
+	if err == nil && l.in.Timestamp == timeLatest && l.mayBeBehind(ctx, p) {
 		return l.notAvailable()
 	}
 	var offsets []int64

@@ -1,0 +1,52 @@
+package integration_test
+
+import (
+	"fmt"
+	"sync/atomic"
+	"testing"
+
+	"github.com/twmb/franz-go/pkg/kerr"
+	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"gregor/broker/internal/testkit/brokertest"
+	"gregor/broker/internal/testkit/kafkatest"
+	"gregor/internal/meta"
+	"gregor/internal/testkit/waittest"
+)
+
+func TestLeaderThatIsOutOfTouchConfirmsItsEnd(t *testing.T) {
+	brokertest.Run(t, func(t testing.TB) {
+		var outOfTouch atomic.Bool
+		c := brokertest.NewCluster(t, 2).OnZooKeeper()
+		for id := range int32(2) {
+			c.Brokers[id] = c.New(id)
+			brokertest.Replace(c.Brokers[id], func(func([]int32) bool) func([]int32) bool {
+				return func([]int32) bool { return outOfTouch.Load() }
+			})
+			c.Brokers[id].MustStart()
+		}
+		c.CreateTopic("t", []int32{1, 0})
+		client := c.Brokers[1].Dial()
+		list := func(version int16, timestamp int64) int16 {
+			r := kafkatest.ListOffsetsRequest("t", timestamp, 0)
+			return kafkatest.Do[*kmsg.ListOffsetsResponse](client, version, r).Topics[0].Partitions[0].ErrorCode
+		}
+		waittest.For(t, func() bool { return list(7, kafkatest.TimeLatest) == 0 })
+		outOfTouch.Store(true)
+		kafkatest.WantCode(t, "a broker that still leads", list(7, kafkatest.TimeLatest), nil)
+
+		// The controller has stored a new leader, and the old one has not heard of it.
+		state := c.State("t", 0)
+		state.Leader, state.LeaderEpoch = 0, state.LeaderEpoch+1
+		c.Brokers[0].Change(meta.SetOp(meta.PartitionStatePath("t", 0), state.Encode(), meta.AnyVersion))
+		for version, want := range map[int16]*kerr.Error{
+			0: kerr.LeaderNotAvailable, 1: kerr.LeaderNotAvailable, 7: kerr.OffsetNotAvailable,
+		} {
+			kafkatest.WantCode(t, fmt.Sprint("the end in version ", version), list(version, kafkatest.TimeLatest), want)
+		}
+		kafkatest.WantCode(t, "a time after the last record", list(7, 1), kerr.OffsetNotAvailable)
+
+		outOfTouch.Store(false)
+		kafkatest.WantCode(t, "a leader in touch does not ask the metadata", list(7, kafkatest.TimeLatest), nil)
+	})
+}
