@@ -166,7 +166,7 @@ func internalTopicKeys() []key {
 		{name: "offsets.topic.compression.codec", typ: Int, def: "0", rule: between{0, 4}, access: Unrelated(), doc: "How batches of __consumer_offsets are compressed: 0 not at all, 1 gzip, 2 snappy, 3 lz4, 4 zstd."},
 		{name: "offsets.topic.segment.bytes", typ: Int, def: "104857600", rule: atLeast(1), access: Unrelated(), doc: "segment.bytes of __consumer_offsets."},
 		{name: "offsets.retention.minutes", typ: Int, def: "10080", rule: atLeast(1), access: Unrelated(),
-			doc: "Minutes that the offsets of a group without members are kept."},
+			doc: "Minutes that the offsets of a group without members are kept. Unless it is set, named groups keep theirs."},
 		{name: "offsets.retention.check.interval.ms", typ: Long, def: "600000", rule: atLeast(1), access: Unrelated(), doc: "Milliseconds between checks for expired offsets."},
 		{name: "offsets.commit.timeout.ms", typ: Int, def: "5000", rule: atLeast(1), access: Unrelated(), doc: "Milliseconds that a commit may take to become durable on all in-sync replicas."},
 		{name: "offset.metadata.max.bytes", typ: Int, def: "4096", rule: atLeast(0), access: Unrelated(), doc: "Largest metadata that goes with a committed offset, in characters."},

@@ -83,7 +83,7 @@ func runCampaign(t *testing.T, store metadataStore) {
 		"controlled.shutdown.retry.backoff.ms=500",
 		"log.flush.offset.checkpoint.interval.ms=4000", "leader.imbalance.check.interval.seconds=7",
 		// Whatever expires by age is checked often, so that a wrong clock gets its chance.
-		"log.initial.task.delay.ms=500", "offsets.retention.check.interval.ms=1000",
+		"log.initial.task.delay.ms=500", "offsets.retention.check.interval.ms=1000", "offsets.retention.minutes=10080",
 		"producer.id.expiration.check.interval.ms=1000", "transaction.abort.timed.out.transaction.cleanup.interval.ms=1000",
 		"transaction.remove.expired.transaction.cleanup.interval.ms=1000",
 	}}

@@ -47,6 +47,7 @@ type fixture struct {
 func newFixture(t testing.TB, n int, first *wallClock) *fixture {
 	f := &fixture{Cluster: brokertest.NewCluster(t, n,
 		"log.initial.task.delay.ms", "0", "log.retention.check.interval.ms", "20",
+		"offsets.retention.minutes", "10080",
 		"offsets.retention.check.interval.ms", "20", "producer.id.expiration.check.interval.ms", "20",
 		"transaction.abort.timed.out.transaction.cleanup.interval.ms", "20", "auto.leader.rebalance.enable", "false",
 		"offsets.topic.num.partitions", "1", "transaction.state.log.num.partitions", "1",

@@ -1,6 +1,8 @@
 package groupcoord
 
 import (
+	"sync/atomic"
+
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"gregor/broker/internal/coordinator"
@@ -47,6 +49,9 @@ type Coordinator struct {
 	topics *topicCache
 	resets resetFilter
 
+	keepsNamed   bool         // offsets become dormant instead of expiring
+	dormantLimit atomic.Int64 // maxDormantBytes, except in tests
+
 	presence  *presenceTracker // nil without gregor.dev.mode
 	resolvers chan struct{}    // has an element for each running match of regular expressions
 }
@@ -59,6 +64,9 @@ func New(conf Config) *Coordinator {
 		topics:    newTopicCache(conf.Catalog, conf.Cluster),
 		resolvers: make(chan struct{}, maxResolvers),
 	}
+	_, hasRetention := conf.Settings.Static().Values["offsets.retention.minutes"]
+	c.keepsNamed = !hasRetention
+	c.dormantLimit.Store(maxDormantBytes)
 	c.Runtime = coordinator.New(conf.Config, coordinator.Definition(systemtopic.Offsets, conf.Settings), c.newShard)
 	if config.DevMode.Of(conf.Settings) {
 		c.presence = newPresenceTracker(c.After)

@@ -28,33 +28,52 @@ func isEpochRecord(r group.Record) bool {
 // runExpiry expires offsets until ctx ends.
 func (c *Coordinator) runExpiry(ctx context.Context) {
 	job := c.config.Jobs.Job(jobs.Spec{Symptom: "the offsets of groups do not expire", Fix: jobs.FixDisk})
-	job.Run(ctx, jobs.Every(c.config.Settings.OffsetsRetentionCheck), func(context.Context) error {
-		c.expire()
+	job.Run(ctx, jobs.Every(c.config.Settings.OffsetsRetentionCheck), func(ctx context.Context) error {
+		c.expire(ctx)
 		return nil
 	})
 }
 
-func (c *Coordinator) expire() {
+func (c *Coordinator) expire(ctx context.Context) {
 	c.resets.prune(time.Now())
+	var dormant []dormantGroup
 	for _, p := range c.Shards() {
 		if p.Err() != nil {
 			continue
 		}
 		for _, s := range p.Slots() {
-			s.Event((*machine).expire)
+			s.Event(func(m *machine, at group.Instant) group.Effects {
+				effects := m.expire(at)
+				if g := m.asDormant(s); len(g.positions) > 0 {
+					dormant = append(dormant, g)
+				} else {
+					m.forgetAt = 0
+				}
+				return effects
+			})
 		}
 	}
+	c.boundDormant(ctx, dormant)
 }
+
+// warningTime returns for how long health warns before offsets expire.
+func (c *Coordinator) warningTime() time.Duration { return c.limits.Retention / 5 }
 
 func (m *machine) expire(at group.Instant) group.Effects {
 	m.noteSubscriptions(at)
 	at.Wall = m.shard.c.config.Earliest().UnixMilli()
 	retention := m.shard.c.limits.Retention.Milliseconds()
 	maps.DeleteFunc(m.subscribedAt, func(_ string, seen int64) bool { return at.Wall >= seen+retention })
-	return m.Expire(at, func(topic string) bool {
-		waits, known := m.topicWaits(topic)
-		return known && !waits && at.Wall >= m.graceEnd(topic)
+	forget := m.forgetAt != 0 && at.Wall >= m.forgetAt
+	return m.Expire(at, func(p group.Partition) bool {
+		return m.isReleased(p.Topic, at.Wall) && (forget || !m.outlasts(p))
 	})
+}
+
+// isReleased reports whether neither a topic nor a recent subscriber needs the group's offsets in it.
+func (m *machine) isReleased(topic string, now int64) bool {
+	waits, known := m.topicWaits(topic)
+	return known && !waits && now >= m.graceEnd(topic)
 }
 
 // noteSubscriptions remembers which topics have a subscriber. A group does not become empty when only the subscribers
@@ -104,11 +123,12 @@ type Expiry struct {
 	Waived bool
 }
 
-// Expiries returns the offsets that are in the last fifth of their retention, or beyond it.
+// Expiries returns the offsets that are in the last fifth of their retention, or beyond it. It leaves out those
+// that become dormant, until they have to make room.
 func (v View) Expiries() (near map[group.Partition]Expiry) {
 	m, c := v.m, v.m.shard.c
 	earliest := c.config.Earliest()
-	horizon := earliest.Add(c.limits.Retention / 5).UnixMilli()
+	horizon := earliest.Add(c.warningTime()).UnixMilli()
 	// Offsets expire by a clock that is behind if another broker has a longer retention.
 	delay := c.config.Now().Sub(earliest).Round(time.Second)
 	for p, end := range m.AllExpiries {
@@ -124,6 +144,12 @@ func (v View) Expiries() (near map[group.Partition]Expiry) {
 		waits, known := m.topicWaits(p.Topic)
 		if !known {
 			continue
+		}
+		if !waits && m.outlasts(p) {
+			if m.forgetAt == 0 {
+				continue
+			}
+			end = max(end, m.forgetAt)
 		}
 		if near == nil {
 			near = make(map[group.Partition]Expiry)

@@ -28,6 +28,7 @@ type machine struct {
 
 	epochTime    int64            // when the modern group's epoch was last written, in Unix milliseconds
 	subscribedAt map[string]int64 // when each topic was last seen with a subscriber; see noteSubscriptions
+	forgetAt     int64            // when the dormant offsets expire to make room; 0 if they stay
 
 	failedSeq uint64 // the newest write that could not be appended, until that is reported; otherwise 0
 	blocked   bool   // one of changes could not be appended, so no later write may be

@@ -10,7 +10,12 @@ import (
 // Only the tests of the area use this file. They run in a package of their own, so it cannot be an export_test.go.
 
 // Expire runs the periodic expiration now.
-func (c *Coordinator) Expire() { c.expire() }
+func (c *Coordinator) Expire() { c.expire(context.Background()) }
+
+// LimitDormant leaves room for as many groups with a few dormant offsets.
+func (c *Coordinator) LimitDormant(groups int64) {
+	c.dormantLimit.Store(groups*groupBytes + groupBytes/2)
+}
 
 // Compact compacts the shard's log now.
 func (p *shard) Compact(ctx context.Context) error { return p.compact(ctx) }

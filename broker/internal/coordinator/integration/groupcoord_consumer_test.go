@@ -334,7 +334,7 @@ func commitLongAgo(c *kafkatest.Client, topics ...string) {
 
 func TestConsumerGroupExpires(t *testing.T) {
 	brokertest.Run(t, func(t testing.TB) {
-		b, c := startConsumers(t)
+		b, c := startConsumers(t, "offsets.retention.minutes", "10080")
 		c.CreateTopic("unused", 1)
 		commitLongAgo(c, "t", "unused")
 		one := newConsumer(c, "one").await(4)

@@ -19,6 +19,7 @@ type aging struct {
 	*kafkatest.Client
 	broker *brokertest.Broker
 	days   atomic.Int64
+	unset  bool // offsets.retention.minutes
 }
 
 func startAging(t testing.TB) *aging {
@@ -31,7 +32,11 @@ func startAging(t testing.TB) *aging {
 
 func (a *aging) start(t testing.TB, dir string) {
 	now := func() time.Time { return time.Now().Add(time.Duration(a.days.Load()) * 24 * time.Hour) }
-	a.broker = brokertest.New(t, broker.Config{Now: now}, dir, quickStreams()...).MustStart()
+	settings := quickStreams()
+	if !a.unset {
+		settings = append(settings, "offsets.retention.minutes", "10080")
+	}
+	a.broker = brokertest.New(t, broker.Config{Now: now}, dir, settings...).MustStart()
 	a.Client = a.broker.Dial()
 	a.FindCoordinator("g")
 	a.broker.AwaitCoordinators()
@@ -194,4 +199,22 @@ func TestOffsetsThatATopicWaitsForDoNotExpire(t *testing.T) {
 			})
 		})
 	}
+}
+
+func TestNamedGroupKeepsItsOffsetsByDefault(t *testing.T) {
+	brokertest.Run(t, func(t testing.TB) {
+		const generated = "console-consumer-1"
+		a := &aging{unset: true}
+		a.start(t, t.TempDir())
+		a.CreateTopic("t", 4)
+		a.CreateTopic("u", 1)
+		for _, id := range []string{"g", generated} {
+			kafkatest.WantCode(t, "commit", a.CommitOffset(id, "t", 1), nil)
+		}
+		a.check(8)
+		waittest.Until(t, func() error { return waittest.Equal(a.FetchOffset(generated, "t").Offset, -1) })
+		a.wantOn(8, "t", 1)
+		a.restart()
+		a.wantOn(400, "t", 1)
+	})
 }

@@ -116,8 +116,8 @@ func wantSameStreams(b *brokertest.Broker, before kmsg.StreamsGroupDescribeRespo
 }
 
 // startStreams starts a broker with the topic "t" of four partitions, and a group whose only member has its tasks.
-func startStreams(t testing.TB) (*brokertest.Broker, *kafkatest.Client, *streamThread) {
-	b, c := brokertest.StartTxns(t, t.TempDir(), quickStreams()...)
+func startStreams(t testing.TB, settings ...string) (*brokertest.Broker, *kafkatest.Client, *streamThread) {
+	b, c := brokertest.StartTxns(t, t.TempDir(), append(quickStreams(), settings...)...)
 	c.CreateTopic("t", 4)
 	one := newThread(c, "one")
 	settleThreads(one)

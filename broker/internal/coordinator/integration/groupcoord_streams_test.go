@@ -135,7 +135,7 @@ func TestTransactionOfAStreamsGroupSurvivesALoad(t *testing.T) {
 
 func TestStreamsGroupIsDeletedOrExpires(t *testing.T) {
 	brokertest.Run(t, func(t testing.TB) {
-		b, c, one := startStreams(t)
+		b, c, one := startStreams(t, "offsets.retention.minutes", "10080")
 		kafkatest.WantCode(t, "deleting a live group", deleteGroupG(c), kerr.NonEmptyGroup)
 		one.leave()
 		kafkatest.WantCode(t, "deleting an empty group", deleteGroupG(c), nil)

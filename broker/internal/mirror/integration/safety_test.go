@@ -147,7 +147,8 @@ func TestCopiedOffsetsOutliveTheSource(t *testing.T) {
 		mirror.broker.Stop()
 		var days atomic.Int64
 		now := func() time.Time { return time.Now().AddDate(0, 0, int(days.Load())) }
-		b := brokertest.New(t, broker.Config{Now: now}, mirror.broker.DataDir(), kafkatest.QuickGroups()...)
+		settings := append(kafkatest.QuickGroups(), "offsets.retention.minutes", "10080")
+		b := brokertest.New(t, broker.Config{Now: now}, mirror.broker.DataDir(), settings...)
 		brokertest.Replace(b, func(c control.Config) control.Config {
 			c.Interval = 20 * time.Millisecond
 			return c

@@ -9,6 +9,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"gregor/broker"
+	"gregor/broker/internal/controlplane/clustertime"
 	"gregor/broker/internal/records/unfinished"
 	"gregor/broker/internal/storage/maintenance"
 	"gregor/broker/internal/testkit/brokertest"
@@ -27,8 +28,12 @@ type absences struct {
 }
 
 func startAbsences(t testing.TB) absences {
+	return startAbsencesWith(t, "offsets.retention.minutes", "10080")
+}
+
+func startAbsencesWith(t testing.TB, settings ...string) absences {
 	a := absences{clock: newClock()}
-	a.cluster = brokertest.NewCluster(t, 2, quick("log.retention.ms", "-1")...).OnZooKeeper()
+	a.cluster = brokertest.NewCluster(t, 2, quick(append(settings, "log.retention.ms", "-1")...)...).OnZooKeeper()
 	for i := range a.cluster.Configs {
 		a.cluster.Configs[i] = broker.Config{Now: a.clock.now}
 	}
@@ -51,6 +56,13 @@ func (a absences) commit(group, topic string, offset int64) {
 }
 
 func (a absences) setDay(day int) { a.clock.elapsed.Store(int64(day) * int64(24*time.Hour)) }
+
+// awaitDay is setDay, and waits until the coordinator trusts the jump of its clock.
+func (a absences) awaitDay(day int) {
+	a.setDay(day)
+	c := brokertest.Part[*clustertime.Clock](a.cluster.Brokers[0])
+	waittest.For(a.T, func() bool { return !c.Earliest().Before(a.clock.now().Add(-time.Hour)) })
+}
 
 func (a absences) waitFor(topic, groups string) {
 	a.cluster.Controller().Dial().MustAlter(kmsg.ConfigResourceTypeTopic, topic,
@@ -149,6 +161,62 @@ func TestOffsetsThatExpireWithoutAWarning(t *testing.T) {
 		a.want("offsets_expiring witness")
 		kafkatest.Do[*kmsg.LeaveGroupResponse](a.Client, 4, kafkatest.LeaveRequest("restarting", member))
 		a.want("offsets_expiring witness")
+	})
+}
+
+func TestDormantGroupsMakeRoom(t *testing.T) {
+	brokertest.Run(t, func(t testing.TB) {
+		a := startAbsencesWith(t)
+		groups := a.cluster.Brokers[0].Groups()
+		a.topic("t")
+		for day, id := range []string{"oldest", "older", "caught-up"} {
+			a.awaitDay(day)
+			a.commit(id, "t", int64(day+1))
+		}
+		wantKept := func(want string) {
+			t.Helper()
+			waittest.Until(t, func() error {
+				groups.Expire()
+				var kept []string
+				for _, id := range []string{"oldest", "older", "caught-up"} {
+					if a.FetchOffset(id, "t").Offset >= 0 {
+						kept = append(kept, id)
+					}
+				}
+				return waittest.Equal(strings.Join(kept, " "), want)
+			})
+		}
+		a.awaitDay(6)
+		a.want()
+		a.awaitDay(20)
+		groups.LimitDormant(2)
+		wantKept("oldest older")
+		a.want()
+
+		groups.LimitDormant(1)
+		wantKept("oldest older")
+		a.want("offsets_expiring oldest")
+		groups.LimitDormant(2)
+		wantKept("oldest older")
+		a.want()
+
+		groups.LimitDormant(1)
+		wantKept("oldest older")
+		a.setDay(22)
+		wantKept("older")
+		a.want()
+	})
+}
+
+func TestDormantGroupIsQuietWhenItsRecordsExpire(t *testing.T) {
+	brokertest.Run(t, func(t testing.TB) {
+		a := startAbsencesWith(t)
+		a.topic("t")
+		a.commit("dormant", "t", 0)
+		a.awaitDay(9)
+		a.commit("witness", "t", 0)
+		expire(a.cluster.Controller().Dial(), a.cluster.Brokers[1], "t", "retention.bytes")
+		a.want("unread_deleted witness")
 	})
 }
 

@@ -18,7 +18,7 @@ import (
 	"gregor/internal/protocol"
 )
 
-// A group that stays away for offsets.retention.minutes either loses its offsets or, if the topic waits for it, holds
+// A group that stays away for offsets.retention.minutes can lose its offsets or, if the topic waits for it, hold
 // records without limit. The coordinator knows the time, and the leader knows whether there is anything to read.
 
 // expiringOffset is a committed offset near the end of its retention. The names are short because there can be many.
@@ -116,8 +116,8 @@ func (s status) absenceProblems(group string) (problems []problem.Problem) {
 		when := time.UnixMilli(expires).UTC().Format("2006-01-02 15:04 MST")
 		problems = append(problems, problem.Problem{
 			Kind: problem.OffsetsExpiring, Subject: problem.Group(group), Detail: topics,
-			Cause: fmt.Sprintf("the unused offsets of group %s expire at %s (offsets.retention.minutes), "+
-				"and it has not read %s", prose.Quote(group), when, prose.Count(records, "record")),
+			Cause: fmt.Sprintf("the unused offsets of group %s expire at %s, and it has not read %s",
+				prose.Quote(group), when, prose.Count(records, "record")),
 			Fix: "start its consumers, add the group to gregor.retention.groups unless the topic is compacted, " +
 				"or delete the group if nobody needs it",
 		})

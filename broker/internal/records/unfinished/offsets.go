@@ -128,7 +128,9 @@ func (t *Tracker) ask(ctx context.Context, groups []string) (map[string]*groupOf
 }
 
 func (t *Tracker) answer(ctx context.Context, groups []string) (map[string]*groupOffsets, error) {
-	r := positionReader{catalog: t.config.Catalog, coordinator: t.config.Groups, now: time.Now(), wanted: anyPartition}
+	r := positionReader{
+		catalog: t.config.Catalog, coordinator: t.config.Groups, now: time.Now(), wanted: anyPartition, withDormant: true,
+	}
 	found := map[string]*groupOffsets{}
 	for _, id := range groups {
 		if err := t.config.Groups.View(id, r.add); err == nil || err == kerr.GroupIDNotFound {

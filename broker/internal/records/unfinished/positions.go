@@ -87,6 +87,7 @@ type positionReader struct {
 	coordinator *groupcoord.Coordinator
 	now         time.Time
 	wanted      func(*replica.Partition) bool
+	withDormant bool // include the offsets that have outlasted their retention, of which health says nothing
 
 	groups    []groupState
 	shareKeys []sharestate.Key
@@ -111,8 +112,9 @@ func (r *positionReader) add(v groupcoord.View) {
 		}
 	}
 	now := r.now.UnixMilli()
+	dormant := v.DormantTopics()
 	for at, c := range v.Commits {
-		if t := r.catalog.ByName(at.Topic); r.wants(t, at.Number) {
+		if t := r.catalog.ByName(at.Topic); r.wants(t, at.Number) && (r.withDormant || !dormant[at.Topic]) {
 			rate := float32(c.Offset-c.Base.Offset) * 1000 / float32(max(now-c.Base.At, 1000))
 			if summary.Members == 0 && summary.ProtocolType != "" { // its consumers have left
 				rate = 0
@@ -155,8 +157,11 @@ func (r *positionReader) finish(ctx context.Context, timeout time.Duration) []gr
 // readGroups returns the wanted groups of this coordinator, with their positions in the wanted partitions.
 func (w *Watcher) readGroups(
 	ctx context.Context, wantGroup func(groupcoord.Summary) bool, wantPartition func(*replica.Partition) bool,
+	withDormant bool,
 ) []groupState {
-	r := positionReader{catalog: w.Catalog, coordinator: w.Groups, now: w.Now(), wanted: wantPartition}
+	r := positionReader{
+		catalog: w.Catalog, coordinator: w.Groups, now: w.Now(), wanted: wantPartition, withDormant: withDormant,
+	}
 	w.Groups.ViewAll(func(v groupcoord.View) {
 		if wantGroup(v.Summary()) {
 			r.add(v)
@@ -186,7 +191,7 @@ func (w *Watcher) loadedShards() (shards []int32) {
 func (w *Watcher) answerReaders(ctx context.Context, leader int32) (readerState, error) {
 	shards := w.loadedShards()
 	wanted := func(p *replica.Partition) bool { return p.Leadership().Leader == leader && canExpire(p.Topic) }
-	groups := w.readGroups(ctx, func(g groupcoord.Summary) bool { return !w.isAbandoned(g) }, wanted)
+	groups := w.readGroups(ctx, func(g groupcoord.Summary) bool { return !w.isAbandoned(g) }, wanted, false)
 	groups = slices.DeleteFunc(groups, func(g groupState) bool { return len(g.Topics) == 0 })
 	// A queue that has had no worker yet needs all its jobs.
 	for _, q := range w.configuredQueues() {
@@ -223,7 +228,7 @@ func (w *Watcher) answerQueues(ctx context.Context, only string) (queueState, er
 	wanted := func(g groupcoord.Summary) bool {
 		return named[g.ID] || g.Type == shareType && (only == "" || g.ID == only)
 	}
-	groups := w.readGroups(ctx, wanted, anyPartition)
+	groups := w.readGroups(ctx, wanted, anyPartition, true)
 	for id := range named {
 		if mine, exists := w.coordinates(id); mine && !exists {
 			groups = append(groups, groupState{ID: id})

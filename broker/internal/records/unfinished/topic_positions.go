@@ -22,7 +22,7 @@ func (w *Watcher) answerPositions(ctx context.Context, topics []string) (readerS
 		_, found := slices.BinarySearch(topics, p.Topic.Name)
 		return found
 	}
-	groups := w.readGroups(ctx, func(groupcoord.Summary) bool { return true }, wanted)
+	groups := w.readGroups(ctx, func(groupcoord.Summary) bool { return true }, wanted, true)
 	groups = slices.DeleteFunc(groups, func(g groupState) bool { return len(g.Topics) == 0 })
 	return readerState{Groups: groups, Shards: shards}, nil
 }

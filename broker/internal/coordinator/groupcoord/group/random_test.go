@@ -380,7 +380,7 @@ func (w *world) removeAny() {
 func (w *world) expire() {
 	later := w.now
 	later.Wall += w.r.Int64N(2 * w.conf.Retention.Milliseconds())
-	e := w.g.Expire(later, func(string) bool { return true })
+	e := w.g.Expire(later, func(Partition) bool { return true })
 	gone := map[Partition]int64{}
 	for _, write := range e.Writes {
 		for _, r := range write.Records {

@@ -185,16 +185,16 @@ func (s *step) finishRemoval(r Removal, err *kerr.Error) {
 	s.done(r.Request, StoreError(err))
 }
 
-// Expire removes offsets that were kept long enough, in the topics for which mayExpire returns true, and the group when
-// nothing is left of it (KIP-211).
-func (g *Store) Expire(at Instant, mayExpire func(topic string) bool) Effects {
+// Expire removes offsets that were kept long enough, in the partitions for which mayExpire returns true, and the group
+// when nothing is left of it (KIP-211).
+func (g *Store) Expire(at Instant, mayExpire func(Partition) bool) Effects {
 	s := step{Instant: at}
 	if g.deleting {
 		return s.Effects
 	}
 	var old []Partition
 	for p, expiry := range g.AllExpiries {
-		if at.Wall >= expiry && mayExpire(p.Topic) {
+		if at.Wall >= expiry && mayExpire(p) {
 			old = append(old, p)
 		}
 	}

@@ -217,7 +217,7 @@ func (p *player) playMore(verb, who string, plain []string, a args) {
 	case "unload":
 		p.show(p.g.Unload(p.now))
 	case "expire":
-		p.show(p.g.Expire(p.now, func(string) bool { return true }))
+		p.show(p.g.Expire(p.now, func(Partition) bool { return true }))
 	default:
 		p.t.Fatalf("unknown word %q", verb)
 	}

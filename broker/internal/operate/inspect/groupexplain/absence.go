@@ -67,13 +67,13 @@ func (f *facts) judgeEmpty(partitions []*groupview.Partition) finding {
 	return found(Idle, 0, "%s, and there is nothing to read", empty)
 }
 
-// unassigned returns the partitions with lag that no member of a settled group has.
+// unassigned returns the partitions with lag that no member of a settled group has, unless it left them long ago.
 func (f *facts) unassigned(all []*groupview.Partition) []*groupview.Partition {
 	if f.view.State != "Stable" || f.History.Current() != nil || f.view.Type == "classic" && f.view.Protocol != "consumer" {
 		return nil
 	}
 	return slices.DeleteFunc(slices.Clone(all), func(p *groupview.Partition) bool {
-		return len(p.Members) > 0 || !isBehind(p)
+		return len(p.Members) > 0 || !isBehind(p) || f.dormant[p.Topic]
 	})
 }
 

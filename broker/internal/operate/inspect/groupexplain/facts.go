@@ -30,6 +30,8 @@ type facts struct {
 	flows   map[group.Partition]flow
 	// lastMoved has the commit of each topic that has moved last.
 	lastMoved map[string]groupcoord.Commit
+	// dormant has the topics in which the offsets have outlasted their retention.
+	dormant map[string]bool
 	// assigned has the ids of the members that have partitions, hidden or not.
 	assigned map[string]bool
 	// unreadable has the ids of the members whose assignment cannot be read.
@@ -74,6 +76,7 @@ func (c Config) newFacts(caller relay.Caller, v groupcoord.View) *facts {
 		Activity: v.Activity(), commits: maps.Collect(v.Commits), assigned: make(map[string]bool),
 		unreadable: make(map[string]bool), missing: make(map[string][]string), patterns: make(map[string]string),
 		mayDescribe: func(topic string) bool { return req.May(api.Describe, api.Topic(topic)) },
+		dormant:     v.DormantTopics(),
 	}
 	members, assignor := v.Members()
 	if s := v.Summary(); s.Type == "classic" && s.State == "Stable" && f.isSettled(assignor) {

@@ -125,9 +125,10 @@ func (c Config) watch(req api.Request) (suspects []suspect, offsets []watched) {
 			suspects = append(suspects, suspect{id: s.id, members: s.members, class: mayNotHaveStarted})
 		}
 		failed := a.History.LastFailure()
+		dormant := v.DormantTopics()
 		for at, commit := range v.Commits {
 			p := c.partition(at)
-			if p == nil {
+			if p == nil || dormant[at.Topic] {
 				continue
 			}
 			patience := min(commit.Rhythm.Patience(), maxPatience)
