@@ -7,47 +7,10 @@ import (
 
 	"gregor/broker"
 	"gregor/broker/internal/testkit/brokertest"
-	"gregor/broker/internal/testkit/kafkatest"
 	"gregor/internal/problem"
-	"gregor/log/batch"
 )
 
 const lostPartitionsFile = "gregor-partitions-lost.txt"
-
-func TestPartitionsOfDroppedDirectoryAreReported(t *testing.T) {
-	kept, dropped := t.TempDir(), t.TempDir()
-	b := brokertest.Start(t, kept+","+dropped)
-	b.Dial().CreateTopic("a", 2)
-	b.Stop()
-
-	note := filepath.Join(kept, lostPartitionsFile)
-	for range 2 {
-		b = brokertest.Start(t, kept)
-		b.AwaitStuck(problem.PartitionsLost, "gregor repair partitions_lost")
-		b.Stop()
-	}
-	if listed, err := os.ReadFile(note); string(listed) != "a-1\n" {
-		t.Errorf("the note has %q (%v)", listed, err)
-	}
-	brokertest.Must(t, os.Remove(note))
-	brokertest.Start(t, kept).AwaitUnstuck(problem.PartitionsLost)
-}
-
-func TestDroppedDirectoryComesBackAsAdvised(t *testing.T) {
-	kept, dropped := t.TempDir(), t.TempDir()
-	b := brokertest.Start(t, kept+","+dropped)
-	b.Dial().CreateTopic("a", 2)
-	b.Dial().Produce("a", 1, kafkatest.Batch(t, batch.None, kafkatest.NewRecord("k", "old", kafkatest.NowMillis())))
-	b.Stop()
-	brokertest.Start(t, kept).Stop()
-
-	brokertest.Must(t, os.RemoveAll(filepath.Join(kept, "a-1")), os.Remove(filepath.Join(kept, lostPartitionsFile)))
-	b = brokertest.Start(t, kept+","+dropped)
-	b.AwaitUnstuck(problem.PartitionsLost)
-	if got := kafkatest.Values(t, b.Dial().Fetch("a", 1, 0, 0).RecordBatches, 0); len(got) != 1 {
-		t.Errorf("the partition has %v", got)
-	}
-}
 
 func TestDroppingAnEmptyDirectoryIsNoLoss(t *testing.T) {
 	kept := t.TempDir()

@@ -5,8 +5,10 @@ import (
 	"path/filepath"
 	"testing"
 
+	"gregor/broker/internal/storage/metadatadir"
 	"gregor/broker/internal/testkit/brokertest"
 	"gregor/internal/config"
+	"gregor/internal/meta"
 	"gregor/internal/problem"
 )
 
@@ -19,7 +21,10 @@ func TestLostPartitionsThatTheBackupLacksAreReported(t *testing.T) {
 			b.Dial().CreateTopic("out", 2, "gregor.backup.enable", "false")
 			b.Dial().CreateTopic("t", 2)
 			s.awaitBackup()
+			// Without these, as after an upgrade, nothing tells that there was a second directory.
+			s.must(b.Tree().Multi(t.Context(), meta.DeleteOp("/gregor/log-dir-counts/0", meta.AnyVersion)))
 			b.Stop()
+			s.must(os.Remove(filepath.Join(kept, metadatadir.IdentityFile)))
 
 			s.scope = config.ScopeAuto
 			s.start(kept).AwaitStuck(problem.PartitionsLost, "started again empty")

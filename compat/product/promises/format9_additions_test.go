@@ -56,9 +56,10 @@ func TestFormat9KnowsItsLogDirectories(t *testing.T) {
 	requireText(t, gregor(t, "health", "--wait", "-b", b.Addr()), "has lost a log directory")
 
 	path = unpackAdditions(t)
-	harness.Start(t, harness.Config{Dir: path("disk1")})
+	b = harness.Start(t, harness.Config{Dir: path("disk1")})
+	requireText(t, gregor(t, "health", "--wait", "-b", b.Addr()), "keeps 1 partition without another replica offline")
 	lost := readLines(t, path("disk1/gregor-partitions-lost.txt"))
-	requireEqual(t, "the lost partitions", lost, []string{"spread-2", "spread-1"})
+	requireEqual(t, "the lost partitions", lost, []string{"spread-2"})
 }
 
 func TestFormat9ContinuesAnOldCopyFromTheBackup(t *testing.T) {

@@ -8,6 +8,7 @@ import (
 	"fmt"
 	"io/fs"
 	"path/filepath"
+	"slices"
 	"strconv"
 
 	"gregor/broker/internal/core/decision"
@@ -28,26 +29,21 @@ const (
 	dirCountsPath = "/gregor/log-dir-counts"
 )
 
-// checkLostDirectories notes the partitions that are about to start empty because their log directory is gone, and its
-// manifest with it. A missing log alone proves no loss: a crash may have interrupted its creation. The check must
-// precede recordIdentities, after which a new directory looks like a used one.
+// checkLostDirectories holds or notes the partitions whose log directory is gone, and its manifest with it. A missing
+// log alone proves no loss: a crash may have interrupted its creation. The check must precede recordIdentities, after
+// which a new directory looks like a used one.
 func (s *Store) checkLostDirectories(ctx context.Context) error {
 	s.lostPartitions.path = s.findNote(lostPartitionsFile)
-	if s.Dirs.Offline() != nil || len(s.newDisks.held) > 0 {
-		return nil // no log starts empty
+	before, err := s.readDirCount(ctx)
+	if err != nil {
+		return err
 	}
-	node := fmt.Sprint(dirCountsPath, "/", s.NodeID)
-	data, _, err := s.Tree.Get(ctx, node)
-	// Calls to the metadata time out when all nodes recover their logs at once.
-	for errors.Is(err, context.DeadlineExceeded) && ctx.Err() == nil {
-		data, _, err = s.Tree.Get(ctx, node)
-	}
-	if err != nil && !errors.Is(err, meta.ErrNoNode) {
-		return fmt.Errorf("reading %s: %w", node, err)
-	}
-	before, _ := strconv.Atoi(string(data)) // what is no number proves nothing
-	// No directory is a used one on new disks, and at the first start after an upgrade or an import.
-	if used := s.countUsedDirectories(); used < max(before, 1) {
+	dirs := s.config.Initial.LogDirs
+	s.newDisks.unlisted = len(dirs) < before
+	s.holdMissing()
+	held := len(s.newDisks.held) > 0
+	// No directory is a used one on a new disk, and at the first start after an upgrade or an import.
+	if !held && s.Dirs.Offline() == nil && !slices.ContainsFunc(dirs, s.wasUsed) {
 		lost, err := s.findLostPartitions(ctx)
 		if err != nil {
 			return err
@@ -57,29 +53,37 @@ func (s *Store) checkLostDirectories(ctx context.Context) error {
 				"or put the directory back into log.dirs", s.lostPartitions.path, err)
 		}
 	}
-	if now := len(s.config.Initial.LogDirs); now != max(before, 1) {
-		s.storeDirCount(ctx, node, now)
+	// The earlier number makes the hold outlast a restart.
+	if len(dirs) > before || (s.newDisks.unlisted && !held) {
+		if err := s.storeDirCount(ctx); err != nil {
+			s.config.Logger.Warn("cannot record the number of log directories; the next start tries again", "error", err)
+		}
 	}
 	return nil
 }
 
-func (s *Store) countUsedDirectories() (n int) {
-	for _, dir := range s.config.Initial.LogDirs {
-		if s.wasUsed(dir) {
-			n++
-		}
+func (s *Store) dirCountNode() string { return fmt.Sprint(dirCountsPath, "/", s.NodeID) }
+
+// readDirCount returns how many log directories this broker is known to have had.
+func (s *Store) readDirCount(ctx context.Context) (int, error) {
+	data, _, err := s.Tree.Get(ctx, s.dirCountNode())
+	// Calls to the metadata time out when all nodes recover their logs at once.
+	for errors.Is(err, context.DeadlineExceeded) && ctx.Err() == nil {
+		data, _, err = s.Tree.Get(ctx, s.dirCountNode())
 	}
-	return n
+	if err != nil && !errors.Is(err, meta.ErrNoNode) {
+		return 0, fmt.Errorf("reading %s: %w", s.dirCountNode(), err)
+	}
+	count, _ := strconv.Atoi(string(data)) // what is no number proves nothing
+	return max(count, 1), nil
 }
 
-func (s *Store) storeDirCount(ctx context.Context, node string, count int) {
-	err := metatree.Ensure(ctx, s.Tree, node, nil)
-	if err == nil {
-		err = s.Tree.Multi(ctx, meta.SetOp(node, []byte(strconv.Itoa(count)), meta.AnyVersion))
+func (s *Store) storeDirCount(ctx context.Context) error {
+	if err := metatree.Ensure(ctx, s.Tree, s.dirCountNode(), nil); err != nil {
+		return err
 	}
-	if err != nil {
-		s.config.Logger.Warn("cannot record the number of log directories; the next start tries again", "error", err)
-	}
+	count := strconv.Itoa(len(s.config.Initial.LogDirs))
+	return s.Tree.Multi(ctx, meta.SetOp(s.dirCountNode(), []byte(count), meta.AnyVersion))
 }
 
 // findLostPartitions leaves out the partitions of the continuous backup, whose losses Refill reports.

@@ -24,8 +24,11 @@ import (
 //
 // A directory counts as new until it has metadatadir.IdentityFile. It gets none while partitions are held, so the hold
 // outlasts a restart.
+//
+// A directory that has left log.dirs is treated alike: it was either retired or forgotten.
 type newDisks struct {
 	dirs     []string
+	unlisted bool                    // log.dirs has fewer directories than it had
 	copied   []logdir.TopicPartition // the missing replicas of partitions that have others
 	held     []logdir.Spec
 	accepted atomic.Bool
@@ -75,7 +78,7 @@ func (s *Store) wasUsed(dir string) bool {
 
 // holdMissing keeps the partitions that may be on an absent disk from starting empty. The logs are open.
 func (s *Store) holdMissing() {
-	if len(s.newDisks.dirs) == 0 {
+	if len(s.newDisks.dirs) == 0 && !s.newDisks.unlisted {
 		return
 	}
 	s.newDisks.held = s.MissingLogs
@@ -84,8 +87,9 @@ func (s *Store) holdMissing() {
 	}
 	s.config.Replicas.HoldMissing(s.newDisks.held)
 	s.config.Logger.Error("partitions without another replica are in no log directory, and stay offline; mount their "+
-		"disk, or accept the loss if it was replaced", "partitions", len(s.newDisks.held),
+		"disk and list it in log.dirs, or accept the loss", "partitions", len(s.newDisks.held),
 		"first", s.newDisks.held[0].TopicPartition.String(), "new_dirs", s.newDisks.dirs,
+		"log.dirs", s.config.Initial.LogDirs,
 		"command", decision.Command(problem.PartitionsLost.Name))
 }
 
@@ -115,11 +119,15 @@ func (s *Store) heldProblems() []problem.Problem {
 	if len(held) == 0 {
 		return nil
 	}
+	cause, fix := "has found a log directory empty", "mount its disk, or accept the loss if the disk was replaced"
+	if s.newDisks.unlisted {
+		cause, fix = "has fewer directories in log.dirs than before", "list the directory again, or accept the loss"
+	}
 	p := problem.Problem{
 		Kind: problem.PartitionsLost, Subject: problem.Broker(s.NodeID),
-		Cause: fmt.Sprintf("broker %d has found a log directory empty, and keeps %s without another replica offline",
-			s.NodeID, prose.Count(len(held), "partition")),
-		Fix:     "mount its disk, or accept the loss if the disk was replaced; then restart the broker",
+		Cause: fmt.Sprintf("broker %d %s, and keeps %s without another replica offline",
+			s.NodeID, cause, prose.Count(len(held), "partition")),
+		Fix:     fix + "; then restart the broker",
 		Command: decision.Command(problem.PartitionsLost.Name),
 	}
 	if s.newDisks.accepted.Load() {
@@ -134,29 +142,41 @@ func (s *Store) heldItems() []decision.Item {
 	if len(held) == 0 {
 		return nil
 	}
+	cause := strings.Join(s.newDisks.dirs, ",") + " was empty at a start"
+	remedy := "if the disk is not mounted, stop the broker, mount it and start the broker"
+	loss := "if the disk was replaced"
+	if s.newDisks.unlisted {
+		cause = "log.dirs has fewer directories than before"
+		remedy = "put the directory back into log.dirs, and restart the broker"
+		loss = "if the directory is gone for good"
+	}
 	item := decision.Item{
-		Stake: fmt.Sprintf("%s was empty at a start, and no directory has %s without another replica",
-			strings.Join(s.newDisks.dirs, ","), prose.Count(len(held), "partition")),
+		Stake: fmt.Sprintf("%s, and no directory has %s without another replica", cause, prose.Count(len(held), "partition")),
 		State: fmt.Sprint(held),
 	}
 	if s.newDisks.accepted.Load() {
 		item.Choices = []decision.Choice{decision.Advice("the loss is accepted: restart the broker")}
 		return []decision.Item{item}
 	}
-	effect := "if the disk was replaced: when you restart the broker, the missing partitions start again empty"
+	effect := loss + ": when you restart the broker, the missing partitions start again empty"
 	if s.Refill != nil {
 		effect += ", or with what the backup has of them"
 	}
 	item.Choices = []decision.Choice{
-		decision.Advice("lose nothing: if the disk is not mounted, stop the broker, mount it and start the broker"),
+		decision.Advice("lose nothing: " + remedy),
 		{Name: "accept", Effect: effect, Do: s.acceptNewDisks},
 	}
 	return []decision.Item{item}
 }
 
-// acceptNewDisks makes the new directories used ones. Only a start fills logs from the backup, so the hold lasts until
-// the next one.
-func (s *Store) acceptNewDisks(context.Context, relay.Caller) error {
+// acceptNewDisks makes the new directories used ones, and forgets the unlisted ones. Only a start fills logs from the
+// backup, so the hold lasts until the next one.
+func (s *Store) acceptNewDisks(ctx context.Context, _ relay.Caller) error {
+	if s.newDisks.unlisted {
+		if err := s.storeDirCount(ctx); err != nil {
+			return fmt.Errorf("recording the number of log directories: %w", err)
+		}
+	}
 	own := logdir.Identity{BrokerID: s.NodeID, ClusterID: s.Dirs.ClusterID()}
 	for _, dir := range s.newDisks.dirs {
 		id, err := logdir.IdentityOf(s.config.FS, dir)

@@ -141,7 +141,6 @@ func (s *Store) Open(ctx context.Context, join JoinQuorum) error {
 	}
 	plan.lastRun.Store(nil)
 	s.MissingLogs = slices.DeleteFunc(plan.soleReplicas(s.NodeID), s.hasLog)
-	s.holdMissing()
 	if err := s.checkLostDirectories(ctx); err != nil {
 		return err
 	}

@@ -15,6 +15,7 @@ import (
 	"gregor/broker"
 	"gregor/broker/internal/testkit/brokertest"
 	"gregor/broker/internal/testkit/kafkatest"
+	"gregor/internal/meta"
 	"gregor/log/batch"
 	"gregor/log/vfs"
 	"gregor/log/vfs/faultfs"
@@ -220,7 +221,7 @@ func TestAlterReplicaLogDirs(t *testing.T) {
 	}
 }
 
-// A directory that log.dirs lacks is missed aloud, and when it comes back nothing in it is deleted.
+// A directory that log.dirs lacks, and that is given up, is missed aloud, and when it comes back nothing in it is deleted.
 func TestForgottenDirectory(t *testing.T) {
 	base := t.TempDir()
 	first, second := filepath.Join(base, "d1"), filepath.Join(base, "d2")
@@ -231,6 +232,8 @@ func TestForgottenDirectory(t *testing.T) {
 		return kafkatest.Batch(t, batch.None, kafkatest.NewRecord("k", fmt.Sprint("v", n), kafkatest.NowMillis()))
 	}
 	c.Produce("a", 1, value(1))
+	// An operator who accepts the loss makes the broker forget that it had two directories.
+	brokertest.Must(t, b.Tree().Multi(t.Context(), meta.DeleteOp("/gregor/log-dir-counts/0", meta.AnyVersion)))
 	b.Stop()
 
 	var lines kafkatest.LogBuffer
