@@ -57,7 +57,7 @@ func TestFormat9KnowsItsLogDirectories(t *testing.T) {
 
 	path = unpackAdditions(t)
 	b = harness.Start(t, harness.Config{Dir: path("disk1")})
-	requireText(t, gregor(t, "health", "--wait", "-b", b.Addr()), "keeps 1 partition without another replica offline")
+	requireText(t, gregor(t, "repair", "partitions_lost", "-b", b.Addr()), "no directory has 1 partition")
 	lost := readLines(t, path("disk1/gregor-partitions-lost.txt"))
 	requireEqual(t, "the lost partitions", lost, []string{"spread-2"})
 }

@@ -12,7 +12,8 @@ import (
 // ErrOtherTopic means that a partition's directory belongs to another topic of the same name.
 var ErrOtherTopic = errors.New("another topic of the same name")
 
-var errHeld = errors.New("its only replica is in no log directory; mount its disk, or run gregor repair partitions_lost")
+var errHeld = errors.New("its only replica is in no log directory; mount its disk and list it in log.dirs, or run " +
+	"gregor repair partitions_lost")
 
 // HoldMissing keeps partitions offline until their logs appear, instead of creating empty ones. It precedes Open.
 func (m *Manager) HoldMissing(logs []logdir.Spec) {
