@@ -2,6 +2,7 @@ package conformance_test
 
 import (
 	"fmt"
+	"math"
 	"slices"
 	"strings"
 
@@ -300,16 +301,36 @@ func playLocks(s *scriptRun) {
 func playDeliveryLimit(s *scriptRun) {
 	topic := s.topic("t", 1)
 	s.write(topic, 0, 4)
-	const limit = 5 // with a limit of 2, Kafka delivers a whole batch for the last time
-	a := s.worker(s.group(fmt.Sprint(limit), fromEarliest,
-		fmt.Sprint("share.delivery.count.limit=", limit)), "a", topic)
-	for left := 4 * limit; left > 0; {
-		first, last := a.awaitRecords(fmt.Sprint("with a limit of ", limit))
-		a.acknowledge(fmt.Sprint("releases with a limit of ", limit), ack(first, last, ackRelease))
-		left -= int(last - first + 1)
+	for _, c := range []struct{ limit, notedRounds int }{{2, 2}, {5, math.MaxInt}} {
+		a := s.worker(s.group(fmt.Sprint(c.limit), fromEarliest,
+			fmt.Sprint("share.delivery.count.limit=", c.limit)), "a", topic)
+		left := 4 * c.limit
+		for round := 0; left > 0 && round < c.notedRounds; round++ {
+			first, last := a.awaitRecords(fmt.Sprint("with a limit of ", c.limit))
+			a.acknowledge(fmt.Sprint("releases with a limit of ", c.limit), ack(first, last, ackRelease))
+			left -= int(last - first + 1)
+		}
+		// With a limit of 2, Kafka delivers the whole batch for the last time, and has no more rounds to compare.
+		for ; left > 0; left-- {
+			releaseLastDelivery(a, int64(4-left), c.limit)
+		}
+		a.fetch("the limit is reached", expectingNothing)
+		a.awaitNoLag("all records are archived")
 	}
-	a.fetch("the limit is reached", expectingNothing)
-	a.awaitNoLag("all records are archived")
+}
+
+// releaseLastDelivery expects the last delivery of one record, and releases it. It notes neither response.
+func releaseLastDelivery(m *shareMember, offset int64, limit int) {
+	m.s.t.Helper()
+	got := acquiredIn(m.sendFetch())
+	if len(got) != 1 || got[0].FirstOffset != offset || got[0].LastOffset != offset || int(got[0].DeliveryCount) != limit {
+		m.s.t.Fatalf("got %+v, want delivery %d of offset %d alone", got, limit, offset)
+	}
+	resp := kafkatest.Do[*kmsg.ShareAcknowledgeResponse](m.c, m.version,
+		m.acknowledgeRequest(ack(offset, offset, ackRelease)))
+	m.s.mustSucceed("releasing", resp.ErrorCode)
+	m.s.mustSucceed("releasing", resp.Topics[0].Partitions[0].ErrorCode)
+	m.sessionEpoch++
 }
 
 func playDeadLetters(s *scriptRun) {
