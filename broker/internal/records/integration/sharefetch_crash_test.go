@@ -55,3 +55,38 @@ func TestCrashingJobIsGivenUpAlone(t *testing.T) {
 		})
 	}
 }
+
+// Each round has two requests, so the epoch of the session would let every fetch begin with the same partition.
+func TestLastDeliveryComesAloneBesideABusyPartition(t *testing.T) {
+	for busy := range int32(2) {
+		t.Run(fmt.Sprint(busy), func(t *testing.T) {
+			t.Parallel()
+			b := brokertest.Start(t, t.TempDir(), settings("group.share.delivery.count.limit", "2")...)
+			j := create(b, b.Dial(), 2)
+			w, quiet := j.worker("w"), 1-busy
+			prefix := []string{"", "1: "}
+			acknowledge := func(partition int32, offset int64, kind int8) {
+				r := w.ackRequest(acks(offset, offset, kind))
+				r.Topics[0].Partitions[0].Partition = partition
+				kafkatest.WantCode(t, "acknowledging", ackCode(kafkatest.Do[kmsg.Response](w.Client, 2, r)), nil)
+			}
+			j.writeAt(busy, kafkatest.NowMillis(), "a")
+			w.wantFetch(prefix[busy]+"0-0/1", partitions(busy))
+			acknowledge(busy, 0, accept)
+			j.writeAt(quiet, kafkatest.NowMillis(), "good")
+			w.wantFetch(prefix[quiet]+"0-0/1", partitions(quiet))
+			acknowledge(quiet, 0, release)
+
+			for offset := int64(1); offset <= 2; offset++ {
+				j.writeAt(busy, kafkatest.NowMillis(), "crash")
+				resp := w.fetch(partitions(0, 1))
+				if describe(resp) == prefix[quiet]+"0-0/2" {
+					return
+				}
+				wantResponse(t, resp, fmt.Sprintf("%s%d-%[2]d/1", prefix[busy], offset))
+				acknowledge(busy, offset, accept)
+			}
+			t.Fatal("the last delivery was passed over twice")
+		})
+	}
+}

@@ -102,6 +102,10 @@ func (s *sharePartition) acquireNext(p *partitionRequest) error {
 		if !ok || p.request.bytes > 0 && l.Crowded(offset) {
 			return nil
 		}
+		if p.request.bytes > 0 && s.machine.LastDeliveryIsNext() {
+			p.request.turn.PassedOver.CompareAndSwap(nil, new(p.Partition))
+			return nil
+		}
 		slice, err := s.reader.read(l, offset, s.readLimit(), want, limits.bytes)
 		if err != nil {
 			slice.Release()
@@ -125,6 +129,7 @@ func (s *sharePartition) acquireNext(p *partitionRequest) error {
 			MaxRecords:  limits.records,
 			BatchSize:   limits.batchSize,
 			RecordLimit: limits.exact,
+			Accompanied: p.request.bytes > 0,
 			Offset:      offset,
 			Batches:     s.reader.batches,
 		}, nil)

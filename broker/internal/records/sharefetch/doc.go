@@ -8,7 +8,8 @@
 //   - Requests that wait for a share partition are served in the order of their arrival. An append, a release or room
 //     in the window wakes only the first, which wakes the next if it has left records.
 //   - A fetch does not wait long for room in the window if its own member has records to acknowledge.
-//   - A member that holds a record for the last time gets no other record from this broker.
+//   - A last delivery is the only record of its response, and the member gets no further record from this broker while
+//     it holds that one. It may still hold records of earlier responses.
 //   - A share partition is loaded by its first fetch. The start offset that share.auto.offset.reset chooses is stored
 //     before any record is delivered, so it is chosen only once.
 //   - A share partition is unloaded when the leadership ends, when the share coordinator fences it, when its group has

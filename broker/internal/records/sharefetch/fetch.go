@@ -68,6 +68,9 @@ func (r *request) fetch(now time.Time) bool {
 		r.limits.minBytes = 0
 		r.leaveAll() // so that every partition is tried
 	}
+	if !r.heldBack {
+		r.beginWithPassedOver()
+	}
 	finished := last || r.turn.Closed()
 	for i := range r.partitions {
 		p := &r.partitions[(r.first+i)%len(r.partitions)]
@@ -105,6 +108,21 @@ func (r *request) pause() time.Duration {
 		r.turn.LastDelivery.CompareAndSwap(holds, nil)
 	}
 	return r.handler.config.Quotas.Owed(quota.Consume, r.req.Principal.Name, r.req.ClientID, time.Now())
+}
+
+// beginWithPassedOver lets the partition whose last delivery was left out of an earlier response be read first. Only an
+// empty response takes a last delivery, so partitions that always have records could otherwise starve it.
+func (r *request) beginWithPassedOver() {
+	passed := r.turn.PassedOver.Swap(nil)
+	if passed == nil {
+		return
+	}
+	for i := range r.partitions {
+		if r.partitions[i].Partition == *passed {
+			r.first = i
+			return
+		}
+	}
 }
 
 // hasRoom reports whether the response can take records of p. Each partition with records keeps a file open.

@@ -22,6 +22,18 @@ func (p *Partition) NextOffset() (int64, bool) {
 	return p.end, p.end < p.windowEnd()
 }
 
+// LastDeliveryIsNext reports whether the record at NextOffset can be delivered only once more.
+func (p *Partition) LastDeliveryIsNext() bool {
+	for i := range p.spans.list {
+		if s := &p.spans.list[i]; p.acquirable(s) {
+			return p.hasOneDeliveryLeft(&s.status)
+		}
+	}
+	return false
+}
+
+func (p *Partition) hasOneDeliveryLeft(s *status) bool { return s.count == p.config.DeliveryLimit-1 }
+
 // Acquire locks records of f for its member, and appends their ranges to acquired in ascending order. It may lock
 // none, for example because all were aborted or another fetch came first. The driver then starts again at NextOffset.
 // The response need not wait for a write that is among the effects.
@@ -148,6 +160,10 @@ func (a *acquisition) takeAvailable() {
 		if first > a.last {
 			break
 		}
+		if a.Accompanied && p.hasOneDeliveryLeft(&s.status) {
+			a.room = 0
+			break
+		}
 		limit := p.isolationLimit(&s.status)
 		if len(a.acquired) == taken {
 			leading, allowed = s.status, limit
@@ -175,7 +191,7 @@ func (a *acquisition) takeAvailable() {
 func (p *Partition) isolationLimit(s *status) int64 {
 	threshold := max(2, (p.config.DeliveryLimit+1)/2)
 	switch {
-	case s.count == p.config.DeliveryLimit-1:
+	case p.hasOneDeliveryLeft(s):
 		return 1
 	case s.count < threshold:
 		return 0

@@ -26,6 +26,8 @@ type Fetch struct {
 	BatchSize int
 	// RecordLimit makes MaxRecords exact. Without it, the batch in which the limit is reached is acquired to its end.
 	RecordLimit bool
+	// Accompanied says that the member gets records of other partitions with these, and therefore no last delivery.
+	Accompanied bool
 	// Offset is where the log was read from. It is a result of NextOffset, which may have changed since.
 	Offset int64
 	// Batches are consecutive batches of the log, from the first that ends at or after Offset. Offsets that they

@@ -29,6 +29,8 @@ type Session struct {
 	// LastDelivery is for the requests of the session: it tells them that the member may hold a record that will not be
 	// delivered again. The function returns for how long the member has held it, or false once it no longer does.
 	LastDelivery atomic.Pointer[func() (time.Duration, bool)]
+	// PassedOver is a partition whose next record, a last delivery, was left out of a response that had other records.
+	PassedOver atomic.Pointer[Partition]
 
 	closed atomic.Bool
 
