@@ -60,6 +60,12 @@ func retentionLowered(position int) func(change) bool {
 	}
 }
 
+// offsetsExpireSooner judges offsets.retention.minutes. While it is not set, named groups keep their offsets. The value
+// in force is then the default, which cannot be told from the same value being set.
+func offsetsExpireSooner(c change) bool {
+	return lowered(c) || (c.old == defaultOffsetsMinutes && positive(c.next))
+}
+
 // syncDelayed judges flush.ms, which matters only where records are acknowledged before their sync.
 func syncDelayed(c change) bool {
 	messages := c.others[FlushMessagesKey]

@@ -58,6 +58,25 @@ func TestOnlyOneDirectionIsDangerous(t *testing.T) {
 	}
 }
 
+func TestSettingTheRetentionOfOffsets(t *testing.T) {
+	const key = "offsets.retention.minutes"
+	for _, c := range []struct {
+		old, next string
+		dangerous bool
+	}{
+		{"10080", "10080", true},
+		{"10080", "43200", true},
+		{"43200", "20160", true},
+		{"20160", "43200", false},
+		{"60", "10080", false},
+	} {
+		got := OfSettings(Broker, map[string]string{key: c.old}, map[string]*string{key: &c.next})
+		if (len(got) > 0) != c.dangerous {
+			t.Errorf("from %s to %s: %+v", c.old, c.next, got)
+		}
+	}
+}
+
 func TestRemovingAKey(t *testing.T) {
 	for setting, want := range map[string]string{
 		"retention.ms=-1":            "resetting retention.ms may delete older records",

@@ -15,6 +15,7 @@ const (
 	policyKey             = "cleanup.policy"
 	maxLong               = "9223372036854775807"
 	defaultRetentionHours = "168"
+	defaultOffsetsMinutes = "10080"
 )
 
 // keys has the name of one setting in each scope.
@@ -153,7 +154,7 @@ func brokerRows() []settingRow {
 func groupRows() []settingRow {
 	return []settingRow{
 		{keys: keys{Broker: "offsets.retention.minutes"}, harm: Irreversible,
-			when: "lowered", worse: lowered, initial: "10080", worst: "1",
+			when: "set or lowered", worse: offsetsExpireSooner, initial: defaultOffsetsMinutes, worst: "1",
 			effect: "delete the offsets of groups that have had no members for longer"},
 		{keys: keys{Broker: "group.share.delivery.count.limit", Group: "share.delivery.count.limit"}, harm: Irreversible,
 			when: "lowered", worse: lowered, initial: "5", worst: "2",
