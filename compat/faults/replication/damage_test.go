@@ -105,7 +105,7 @@ func (c *campaign) flipBit(n *node) func() {
 		return nil
 	})
 	c.awaitRecovery()
-	// A consumer that gets the damaged batch reports an error, so it must be one that all have passed.
+	// A reader waits at the damaged batch until it is repaired, so it must be one that all have passed.
 	file := files[c.pick(len(files)-1)]
 	data, err := os.ReadFile(file)
 	must(c.t, err)

@@ -88,7 +88,7 @@ func (f *fetch) read() {
 			f.readPart(i)
 		}
 		f.bytesRead += p.size()
-		failed := p.errorCode != 0 && !p.failedInStore() && !p.awaitsRepair
+		failed := p.errorCode != 0 && !p.failedInStore()
 		full := p.size() >= int(p.MaxBytes) && p.withheld == nil
 		// A log whose disk has failed gets no more records, and a watch on it would fire again and again.
 		offline := p.partition != nil && p.partition.Log != nil && p.partition.Log.Err() != nil
@@ -121,8 +121,11 @@ func (f *fetch) readPart(i int) {
 			p.diverging = false
 			err = kerr.NotLeaderForPartition
 		}
+		if log.MayBeRepaired(err) {
+			p.release()
+			err = f.withholdAll(p, err)
+		}
 	}
-	p.awaitsRepair = !p.forFollower() && log.MayBeRepaired(err)
 	if err != nil {
 		p.release()
 		p.fail(f.readError(p, err))

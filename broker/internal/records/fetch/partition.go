@@ -26,9 +26,6 @@ type partitionFetch struct {
 	config     *config.Topic       // the same
 	limit      log.ReadLimit       // of the last read
 	errorCode  int16
-	// awaitsRepair is set if the error is damage that may be repaired. That does not end the wait, because clients ask
-	// again without a pause.
-	awaitsRepair bool
 	// hinted is set when the error comes with the current leader (KIP-951).
 	hinted bool
 	// current is set when the result of the last read still holds, so that the next can skip the partition.

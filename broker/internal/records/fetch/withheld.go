@@ -7,7 +7,8 @@ import (
 )
 
 // Sometimes a partition may have records for a consumer that cannot be sent yet: it is closed, they are in tiered
-// storage, or the high watermark has yet to pass acknowledged writes. No single response suits all clients then.
+// storage, their damage may be repaired, or the high watermark has yet to pass acknowledged writes. No single response
+// suits all clients then.
 //
 //   - Clients that fetch several partitions know that one can come without its records, because size limits have that
 //     effect. But at any error KafkaJS and ruby-kafka discard the records of the others too. So they get no error.
@@ -39,9 +40,14 @@ func (f *fetch) withholdClosed(p *partitionFetch, closed error) error {
 	if p.topic.Hidden() { // Metadata does not name it, and its offsets mean nothing yet
 		return closed
 	}
+	return f.withholdAll(p, closed)
+}
+
+// withholdAll lets p wait with its watermarks and no records. It fails if the log cannot be watched.
+func (f *fetch) withholdAll(p *partitionFetch, reason error) error {
 	p.readable = p.partition.Log.Readable(p.limit)
 	p.readWatermarks()
-	f.withhold(p, closed)
+	f.withhold(p, reason)
 	return p.checkWatchable()
 }
 

@@ -13,6 +13,7 @@ import (
 	"testing"
 
 	"github.com/twmb/franz-go/pkg/kerr"
+	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"gregor/broker"
 	"gregor/broker/internal/integrity/scrub"
@@ -118,6 +119,31 @@ func TestSameDamageInAllReplicasIsReportedAndKept(t *testing.T) {
 		brokertest.Must(t, os.WriteFile(c.segment(2), intact, 0o644))
 		waittest.Until(t, func() error { return waittest.Equal(c.scrubbed(1).Damaged+c.scrubbed(2).Damaged, 0) })
 		c.wantRepaired("first", "second")
+	})
+}
+
+func TestDamageThatAwaitsRepairIsWithheld(t *testing.T) {
+	brokertest.Run(t, func(t testing.TB) {
+		c := startCluster(t, 1, 2)
+		c.awaitCommitted()
+		c.flip(1, "first")
+		c.flip(2, "first")
+		for _, id := range c.replicas {
+			scrubNow(t, c.Brokers[id], "a")
+		}
+		client := c.Brokers[1].Dial()
+		fetch := func(version int16, r *kmsg.FetchRequest) kmsg.FetchResponseTopicPartition {
+			return kafkatest.Do[*kmsg.FetchResponse](client, version, r).Topics[0].Partitions[0]
+		}
+		r := kafkatest.FetchRequest(topic, 0, 0, 0)
+		kafkatest.WantCode(t, "kafka-go", fetch(10, r).ErrorCode, kerr.NotLeaderForPartition)
+
+		// At an error, KafkaJS would discard the records of the other partitions.
+		r.Topics = append(r.Topics, kafkatest.FetchRequest("other", 0, 0, 0).Topics...)
+		if got := fetch(11, r); got.ErrorCode != 0 || len(got.RecordBatches) > 0 || got.HighWatermark <= 0 {
+			t.Errorf("one of two partitions: error %d, %d bytes, end %d",
+				got.ErrorCode, len(got.RecordBatches), got.HighWatermark)
+		}
 	})
 }
 
