@@ -39,6 +39,9 @@ func (r *Reader) check(ctx context.Context, idle bool) error {
 			r.checkedAt = time.Now()
 			return r.stall.check(r.cluster.Timeout)
 		}
+		if errors.Is(err, kerr.CorruptMessage) { // waiting cannot help
+			return err
+		}
 		if first = cmp.Or(first, err); limited.Err() != nil {
 			return r.unavailable(first)
 		}

@@ -13,6 +13,8 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kgo"
+
+	"gregor/internal/problem/advice"
 )
 
 // idleAfter is how long a poll waits for records.
@@ -76,7 +78,7 @@ func (r *Reader) poll(ctx context.Context, write func([]*kgo.Record) error) (err
 			err = r.deliver(partition, p.Records, write)
 		}
 		if err == nil && p.Err != nil && !errors.Is(p.Err, waiting.Err()) {
-			err = r.fetchError(p.Topic, p.Err)
+			err = r.fetchError(partitionID{p.Topic, p.Partition}, p.Err)
 		}
 	})
 	if err != nil {
@@ -122,7 +124,8 @@ func (r *Reader) deliver(partition partitionID, records []*kgo.Record, write fun
 }
 
 // fetchError returns nil for an error from which the client recovers.
-func (r *Reader) fetchError(topic string, err error) error {
+func (r *Reader) fetchError(partition partitionID, err error) error {
+	topic := partition.topic
 	_, lostData := errors.AsType[*kgo.ErrDataLoss](err)
 	_, inGroup := errors.AsType[*kgo.ErrGroupSession](err)
 	_, fromBroker := errors.AsType[*kerr.Error](err)
@@ -138,9 +141,24 @@ func (r *Reader) fetchError(topic string, err error) error {
 		return nil // check stops reading the topic
 	case inGroup:
 		return fmt.Errorf("group %q: %w", r.groupName(), err)
+	case errors.Is(err, kerr.CorruptMessage):
+		if r.hasEnough() || r.cursors.snapshot()[partition] >= r.end(partition) {
+			return nil // the client has fetched beyond the selection
+		}
+		return damageError(partition)
+	case errors.Is(err, kerr.UnknownTopicID) && r.topics[topic].ID != r.firstTopics[topic].ID:
+		// The topic has been created again, and the client keeps asking for the old one.
+	case kerr.IsRetriable(err):
+		return nil
 	}
 	if topic == "" {
 		return fmt.Errorf("reading %s: %w", r.subject(), err)
 	}
 	return fmt.Errorf("reading topic %q: %w", topic, err)
+}
+
+// damageError explains CORRUPT_MESSAGE, which a broker sends once it knows that no repair will come.
+func damageError(partition partitionID) error {
+	return advice.Errorf("the next records of %s are damaged, and the broker has no intact copy; see %s for your "+
+		"choices (%w)", partition, advice.Command("repair"), kerr.CorruptMessage)
 }

@@ -60,6 +60,8 @@ type Reader struct {
 	control *kgo.Client
 	admin   *kadm.Client
 
+	firstTopics kadm.TopicDetails // as they were when client started
+
 	topics   kadm.TopicDetails     // those that are being read
 	from, to map[partitionID]int64 // to is nil when following
 	expected int64                 // the offsets between them that can have a record
@@ -171,6 +173,7 @@ func (r *Reader) startClient(ctx context.Context) (err error) {
 		kgo.FetchMaxPartitionBytes(fetchBytes),
 		kgo.FetchMaxWait(fetchWait),
 		kgo.MetadataMinAge(idleAfter),
+		kgo.KeepRetryableFetchErrors(), // or it would retry CORRUPT_MESSAGE silently and without end
 	}
 	if r.Share != "" {
 		opts = append(opts, r.shareOptions()...)
@@ -185,7 +188,7 @@ func (r *Reader) startClient(ctx context.Context) (err error) {
 		abort()
 		return err
 	}
-	r.abort = abort
+	r.abort, r.firstTopics = abort, r.topics
 	if r.groupName() == "" {
 		r.addPartitions(r.from)
 	}

@@ -6,6 +6,8 @@ import (
 	"fmt"
 	"time"
 
+	"github.com/twmb/franz-go/pkg/kerr"
+
 	"gregor/cmd/gregor/internal/client/fetch"
 	changes "gregor/internal/admin"
 	"gregor/internal/problem/advice"
@@ -49,6 +51,8 @@ func (r *Reader) isEmptyFrom(ctx context.Context, partition partitionID, offset 
 		}
 		r.stall = stall{}
 		switch {
+		case errors.Is(err, kerr.CorruptMessage):
+			return false, damageError(partition)
 		case err != nil || next == offset:
 			return false, err
 		case len(records) > 0:
