@@ -47,6 +47,25 @@ func (l *Log) Skips() skipped.Ranges {
 	return skips
 }
 
+// MayLackMarker reports whether a skipped.LossFiller follows the last record of an open transaction. The transaction
+// may then have ended among the lost offsets.
+func (l *Log) MayLackMarker(open ProducerInfo) bool {
+	if open.TxnFirstOffset < 0 || l.EndOffset()-open.TxnFirstOffset < skipped.MinOffsets {
+		return false // ordinary writes get no further
+	}
+	l.mu.Lock()
+	state, _ := l.localProducers().Entry(open.ProducerID)
+	l.mu.Unlock()
+	last := max(state.LastOffset, open.TxnFirstOffset)
+	list, end := *l.list.Load(), l.EndOffset()
+	for i := list.find(last) + 1; i < len(list); i++ {
+		if min(list.limit(i), end)-list[i].base >= skipped.MinOffsets && list[i].leadingFillers().lossEnd > last {
+			return true
+		}
+	}
+	return false
+}
+
 // StartFor is skipped.Ranges.StartFor for the local segments. It does not lead below the local start.
 func (l *Log) StartFor(offset int64) int64 {
 	skips, start := l.Skips(), l.LocalStart()
@@ -78,8 +97,9 @@ func (l *Log) hasRecords(from, to int64) (found bool) {
 // fillers are the offsets that the fillers at the start of a segment span.
 type fillers struct {
 	skipped.Range
-	size  int64 // of the segment when it was read
-	final bool  // something else follows them, so appends cannot change the range
+	lossEnd int64 // the offset after the last skipped.LossFiller among them, or 0
+	size    int64 // of the segment when it was read
+	final   bool  // something else follows them, so appends cannot change the range
 }
 
 // leadingFillers reads the file only if the cached result may be outdated. It finds nothing in a file that cannot be
@@ -104,6 +124,13 @@ func (s *segment) leadingFillers() fillers {
 			found.From = scan.entry.BaseOffset
 		}
 		found.To = scan.entry.LastOffset + 1
+		header, err := scan.header()
+		if err != nil {
+			return fillers{}
+		}
+		if skipped.IsLoss(header) {
+			found.lossEnd = found.To
+		}
 	}
 	found.final = err != io.EOF
 	if err == nil || err == io.EOF {

@@ -142,3 +142,33 @@ func TestCompactionKeepsAGap(t *testing.T) {
 		t.Errorf("retention moves the start to %d, want %d", got, gapFrom)
 	}
 }
+
+func TestOnlyALossAfterItsLastRecordMayHaveTakenAMarker(t *testing.T) {
+	o := options(newFS(t))
+	l := gapLog{mustOpen(t, o), t}
+	write := func(sequence int32) {
+		b := batchOf(t, 1, 10, 1000, batch.Options{Transactional: true, Producer: &batch.Producer{ID: 7, Sequence: sequence}})
+		batch.Stamp(b, l.EndOffset(), 0)
+		l.follow(b)
+	}
+	skip := func(filler func(int64, int64, int32) []byte) {
+		l.follow(filler(l.EndOffset(), l.EndOffset()+skipped.MinOffsets-1, 0))
+	}
+	want := func(after string, lacks bool) {
+		t.Helper()
+		if got := l.MayLackMarker(l.OpenTransactions()[0]); got != lacks {
+			t.Errorf("after %s, MayLackMarker is %t", after, got)
+		}
+	}
+	write(0)
+	skip(skipped.Filler)
+	want("a gap without a loss", false)
+	skip(skipped.LossFiller)
+	want("a loss", true)
+	skip(skipped.Filler)
+	must(t, l.Close())
+	l.Log = mustOpen(t, reopened(o, l.Log, true))
+	want("another gap and a restart", true)
+	write(1)
+	want("a further record", false)
+}

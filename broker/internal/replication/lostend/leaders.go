@@ -293,7 +293,7 @@ func (k *Keeper) skipLost(w *waiter) error {
 		return nil
 	}
 	if w.Log.EndOffset() < w.loss.Next {
-		if err := span(w.Log, w.Follower, w.Epoch, w.loss.Next); err != nil {
+		if err := span(w.Log, w.Follower, fillerFor(w.loss.Cause), w.Epoch, w.loss.Next); err != nil {
 			return err
 		}
 	}

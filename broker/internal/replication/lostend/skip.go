@@ -21,7 +21,7 @@ func BeyondUnknown(end int64) int64 { return end + maxReserve }
 // Pass continues a log at next, in a new leader epoch, and commits it. That epoch begins with the lost offsets, so a
 // former leader truncates them, and a client that checks epochs learns of the loss.
 func Pass(l *log.Log, f *log.Follower, epoch int32, next int64) error {
-	if err := span(l, f, epoch, next); err != nil {
+	if err := span(l, f, skipped.Filler, epoch, next); err != nil {
 		return err
 	}
 	if err := l.Flush(); err != nil {
@@ -33,15 +33,26 @@ func Pass(l *log.Log, f *log.Follower, epoch int32, next int64) error {
 // Skip continues a log at next, in its latest epoch.
 func Skip(l *log.Log, f *log.Follower, next int64) error {
 	epoch, _ := l.LatestEpoch()
-	return span(l, f, epoch, next)
+	return span(l, f, skipped.Filler, epoch, next)
+}
+
+// filler is skipped.Filler or skipped.LossFiller.
+type filler func(first, last int64, leaderEpoch int32) []byte
+
+// fillerFor tells the losses of single logs from the events that leave each log at the same moment as the coordinators.
+func fillerFor(cause Cause) filler {
+	if cause == UncleanElection || cause == PowerCut || cause == GroupAhead {
+		return skipped.LossFiller
+	}
+	return skipped.Filler
 }
 
 // span begins at the log end, so that this position stays valid; see skipped.Ranges.StartFor.
-func span(l *log.Log, f *log.Follower, epoch int32, next int64) error {
+func span(l *log.Log, f *log.Follower, fill filler, epoch int32, next int64) error {
 	end := l.EndOffset()
-	_, err := f.Append(skipped.Filler(end, min(next, end+maxReserve)-1, epoch), log.CopyOptions{})
+	_, err := f.Append(fill(end, min(next, end+maxReserve)-1, epoch), log.CopyOptions{})
 	if err == nil && l.EndOffset() < next { // one batch cannot span that many
-		_, err = f.Append(skipped.Filler(next-1, next-1, epoch), log.CopyOptions{})
+		_, err = f.Append(fill(next-1, next-1, epoch), log.CopyOptions{})
 	}
 	return err
 }
