@@ -54,6 +54,9 @@ type Transaction struct {
 	Status TxnStatus `json:"status"`
 	// State is the coordinator's state under Kafka's name, such as Ongoing.
 	State string `json:"state,omitempty"`
+	// Uncertain is set if a partition has lost the end of its log, and no coordinator can tell which of the producer's
+	// transactions has written the held records. The producer cannot write to that partition.
+	Uncertain bool `json:"uncertain,omitempty"`
 	// ProducerID, ProducerEpoch and Coordinator are -1 if they are not known.
 	ProducerID    int64  `json:"producer_id,string"`
 	ProducerEpoch int16  `json:"producer_epoch"`
@@ -97,7 +100,9 @@ func MayBeCommittedWarning() advice.Text {
 const OverdueAfter = time.Minute
 
 // Overdue reports whether the transaction deserves a warning. Every transaction holds consumers back for a moment.
-func (t Transaction) Overdue() bool { return t.Status == TxnHanging || t.Age() >= OverdueAfter }
+func (t Transaction) Overdue() bool {
+	return t.Status == TxnHanging || t.Uncertain || t.Age() >= OverdueAfter
+}
 
 // HeldPartition is a partition whose last stable offset is below its high watermark.
 type HeldPartition struct {

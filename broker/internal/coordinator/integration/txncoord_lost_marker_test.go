@@ -4,7 +4,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"log/slog"
 	"slices"
 	"strings"
 	"testing"
@@ -231,22 +230,6 @@ func TestRunningTransactionKeepsItsRecordsAfterALostEnd(t *testing.T) {
 			c.wantOutcomes(map[int64]bool{0: !commit, 2: commit})
 		})
 	}
-}
-
-func TestSharedOutcomeIsLoggedIfTheCoordinatorHasNoEvidence(t *testing.T) {
-	withRunningProducer(t, func(c lossyCluster, p *kafkatest.TxnClient, commit bool) {
-		var lines kafkatest.LogBuffer
-		c.Configs[2].Logger = slog.New(slog.NewTextHandler(&lines, nil))
-		c.writeNext(p)
-		c.restartCoordinator()
-		c.loseEnd()
-		p.Client = c.Brokers[0].Dial()
-		c.end(p, !commit)
-		c.wantOutcomes(map[int64]bool{2: !commit})
-		if n := strings.Count(lines.String(), "share the outcome of the producer's next marker"); n != 1 {
-			c.t.Errorf("got %d warnings, want 1:\n%s", n, lines.String())
-		}
-	})
 }
 
 // All three transactions are in one question, so the end of the last shows that the others have been judged.

@@ -9,7 +9,6 @@ import (
 	"gregor/broker/internal/coordinator/txncoord/txn"
 	"gregor/broker/internal/replication/replica"
 	"gregor/log"
-	"gregor/log/skipped"
 )
 
 // Below transaction version 2, the transactions of a running producer share one epoch. To tell them apart, a leader
@@ -78,13 +77,6 @@ func (r openRecords) sameWriters(other openRecords) bool {
 	return r.Topic == other.Topic && r.ProducerEpoch == other.ProducerEpoch && r.LeaderEpoch == other.LeaderEpoch
 }
 
-// skipsAfter reports whether the log has skipped offsets after one, and so may have lost a marker there.
-func skipsAfter(p *replica.Partition, offset int64) bool {
-	end := p.Log.EndOffset()
-	// The first test keeps ordinary writes from listing the segments.
-	return end-offset >= skipped.MinOffsets && p.Log.Skips().Count(offset, end) < end-offset
-}
-
 // run is a series of transactions in one partition, between which the producer has had no other outcome anywhere.
 type run struct {
 	firstOffset int64       // of the first transaction
@@ -101,17 +93,64 @@ func (r run) covers(open openRecords) bool {
 	return open.Known && begins && behind < math.MaxInt32/2
 }
 
-// endedRecords has the runs of the latest producer epoch whose markers have ended any records.
+// precedes reports whether the first batch of r was written before that of other.
+func (r openRecords) precedes(other openRecords) bool {
+	if !other.Known || r.Topic != other.Topic {
+		return false
+	}
+	return r.LeaderEpoch < other.LeaderEpoch || (r.LeaderEpoch == other.LeaderEpoch && r.FirstOffset < other.FirstOffset)
+}
+
+// endedRecords has the runs of the latest producer epoch that has ended a transaction.
 type endedRecords struct {
 	producer txn.Producer
 	runs     map[txn.Partition][]run // oldest first
+	// unreported counts the transactions that have been decided since the latest report of a partition.
+	unreported map[txn.Partition]int
+}
+
+// use forgets what is known of any other producer epoch than p.
+func (e *endedRecords) use(p txn.Producer) {
+	if e.runs == nil || e.producer != p {
+		*e = endedRecords{producer: p, runs: map[txn.Partition][]run{}, unreported: map[txn.Partition]int{}}
+	}
+}
+
+// expect takes a transaction that has just been decided.
+func (e *endedRecords) expect(writer txn.Producer, partitions []txn.Partition) {
+	e.use(writer)
+	for _, at := range partitions {
+		e.unreported[at]++
+	}
+}
+
+// rulesOutEarlier reports whether the open records cannot be those of a transaction before the running one. decided is
+// set if expect has taken that one, and whole if it has taken all before it.
+func (e *endedRecords) rulesOutEarlier(open openTxn, decided, whole bool) bool {
+	if e.producer != open.Producer {
+		return whole && !decided
+	}
+	own := 0
+	if decided {
+		own = 1
+	}
+	if e.unreported[open.At] != own {
+		return false // nobody has said which records an earlier transaction had here
+	}
+	if runs := e.runs[open.At]; len(runs) > 0 {
+		return runs[len(runs)-1].last.precedes(open.Records)
+	}
+	return whole
 }
 
 // add takes the run of a single transaction.
 func (e *endedRecords) add(producerID int64, at txn.Partition, next run) {
-	if p := (txn.Producer{ID: producerID, Epoch: next.last.ProducerEpoch}); e.runs == nil || e.producer != p {
-		*e = endedRecords{producer: p, runs: map[txn.Partition][]run{}}
+	writer := txn.Producer{ID: producerID, Epoch: next.last.ProducerEpoch}
+	if writer.ID == e.producer.ID && writer.Epoch < e.producer.Epoch {
+		return // the marker has ended the records of an earlier epoch, which must not displace the counts of this one
 	}
+	e.use(writer)
+	delete(e.unreported, at)
 	runs := e.runs[at]
 	if n := len(runs); n > 0 {
 		latest := &runs[n-1]

@@ -46,3 +46,14 @@ func TestEndedRecordsAnswerOnlyForTheirTransactions(t *testing.T) {
 		}
 	}
 }
+
+func TestReportOfAnEarlierEpochDoesNotHideAnUnreportedTransaction(t *testing.T) {
+	var ended endedRecords
+	at, writer := txn.Partition{Topic: "out"}, txn.Producer{ID: 7, Epoch: 1}
+	ended.expect(writer, []txn.Partition{at})
+	ended.add(writer.ID, txn.Partition{Topic: "other"}, run{last: openRecords{Known: true, ProducerEpoch: 0}})
+	const decided, whole = false, true
+	if ended.rulesOutEarlier(openTxn{Producer: writer, At: at}, decided, whole) {
+		t.Error("the open records are taken for those of the running transaction")
+	}
+}

@@ -208,8 +208,8 @@ func (g *Guard) Enter(p *replica.Partition, sender txn.Producer) *kerr.Error {
 	default:
 		err = kerr.CoordinatorNotAvailable // a marker may have come first; the retry gets the coordinator's verdict
 	}
-	if err == nil && g.c.recovery.holdsWrite(p, sender) {
-		err = kerr.CoordinatorNotAvailable
+	if err == nil {
+		err = g.c.recovery.checkWrite(p, sender)
 	}
 	if err != nil {
 		p.Verifications.UnblockMarkers()

@@ -30,17 +30,23 @@ const (
 type openTxn struct {
 	Producer txn.Producer
 	At       txn.Partition
-	Records  openRecords `json:",omitzero"` // set if the log has skipped offsets after the first of them
+	// LostEnd is set if the log may have lost the marker with its end. Records is set only then.
+	LostEnd bool        `json:",omitzero"`
+	Records openRecords `json:",omitzero"`
 }
 
 // verdict is what a coordinator knows of an openTxn. Brokers exchange the numbers, and the highest one counts.
 type verdict int8
 
+// verdictUnclaimed is a leader's sum if no further answer can be expected, and all have been verdictNone. The producer
+// may be one of Apache Kafka's.
+const verdictUnclaimed verdict = -1
+
 const (
 	verdictNone        verdict = iota // the producer is not one of this broker's
 	verdictUnconfirmed                // the coordinator may have been replaced
 	verdictUnknown                    // the outcome cannot be told any more
-	verdictRunning                    // the coordinator is going to write a marker for this epoch
+	verdictRunning                    // the coordinator is going to write a marker that is right for these records
 	verdictAborted
 	verdictCommitted
 )
@@ -70,7 +76,8 @@ func (s span) continues(before span) bool {
 
 // history is how the transactions of one transactional id have ended.
 type history struct {
-	spans []span // oldest first
+	producerID int64  // of the latest state
+	spans      []span // oldest first
 	// seen is false until the first state, and again after states may have been missed.
 	seen bool
 	// writer has written the records of the latest transaction. undecided is set while that is ongoing.
@@ -94,6 +101,9 @@ func (h *history) observe(t *txn.Txn) {
 		h.writer = p
 	case h.undecided:
 		h.decide(commit, ownEpoch)
+		if !ownEpoch {
+			h.ended.expect(h.writer, t.Partitions())
+		}
 	case !h.seen && ownEpoch && p.Epoch > 0:
 		// Compaction has left only the end of the transaction, which has the next epoch.
 		h.writer = txn.Producer{ID: p.ID, Epoch: p.Epoch - 1}
@@ -102,7 +112,7 @@ func (h *history) observe(t *txn.Txn) {
 	if ownEpoch && (state == txn.CompleteCommit || state == txn.CompleteAbort) {
 		h.spanOf(p, true)
 	}
-	h.seen, h.undecided = true, state == txn.Ongoing
+	h.producerID, h.seen, h.undecided = p.ID, true, state == txn.Ongoing
 }
 
 func (h *history) decide(commit, ownEpoch bool) {
@@ -142,21 +152,27 @@ func (h *history) interrupt() {
 
 // judge returns the verdict that the epoch of a transaction allows. The state of the id is t.
 func (h *history) judge(t *txn.Txn, open openTxn) verdict {
-	if h.writer == open.Producer && t.Includes(open.At) {
-		return verdictRunning
-	}
-	for _, s := range slices.Backward(h.spans) {
-		switch {
-		case !s.covers(open.Producer):
-		case !s.whole || s.committed == s.aborted:
-			return verdictUnknown
-		case s.committed:
-			return verdictCommitted
-		default:
-			return verdictAborted
+	var s span
+	for _, candidate := range slices.Backward(h.spans) {
+		if candidate.covers(open.Producer) {
+			s = candidate
+			break
 		}
 	}
-	return verdictUnknown
+	unanimous := s.whole && s.committed != s.aborted
+	running := h.writer == open.Producer && t.Includes(open.At)
+	switch decided := !h.undecided; {
+	case running && (!open.LostEnd || t.Version() >= 2 || h.ended.rulesOutEarlier(open, decided, s.whole)):
+		return verdictRunning
+	case running && decided && unanimous: // whichever transaction has written the records, its outcome is this one
+		return verdictRunning
+	case running, !unanimous:
+		return verdictUnknown
+	case s.committed:
+		return verdictCommitted
+	default:
+		return verdictAborted
+	}
 }
 
 // histories has the history of each transactional id of a shard. It is rebuilt from __transaction_state by each load.
@@ -215,9 +231,7 @@ func (all *histories) findOwners(owners map[int64]string) {
 		}
 	}
 	for id, h := range all.byID {
-		if h.undecided {
-			note(h.writer.ID, id)
-		}
+		note(h.producerID, id)
 		for _, s := range h.spans {
 			note(s.producerID, id)
 		}

@@ -23,9 +23,9 @@ import (
 // cannot tell that from its log, so it asks the coordinators about each transaction that it has inherited, for as long
 // as that stays open. It writes the marker if they know the outcome. If not, the transaction is left to an operator.
 //
-// Any marker ends all open records of its producer. So the producer's later transactions are held back in that
-// partition until the coordinators have answered. What has the epoch of the open records usually belongs to them, and
-// is held back only if the log has skipped offsets since they began.
+// Any marker ends all open records of its producer. So the producer's later epochs are held back in that partition
+// until the coordinators have answered. What has the epoch of the open records belongs to them, unless the log says
+// that it has lost its end since; see uncertain.go.
 
 const (
 	// firstQuestion lets one question cover all partitions of an election.
@@ -43,6 +43,7 @@ type MarkerRecovery struct {
 	self      relay.Caller // may be read once started is closed
 	started   chan struct{}
 	hurry     chan struct{} // shortens the delay before the next question
+	changed   log.Signal    // see DoubtsChanged
 
 	mu        sync.Mutex
 	inherited map[inheritedKey]*inherited
@@ -61,14 +62,28 @@ type inherited struct {
 	firstOffset int64
 
 	// MarkerRecovery.mu guards the rest.
-	verdict   verdict   // the latest
+	finding   finding   // the latest
+	decided   bool      // a coordinator has sent a marker since the log has lost its end
 	heldSince time.Time // zero until the producer is held back
 	warned    bool
+}
+
+// circumstances are what was true of an inherited transaction before a question.
+type circumstances struct {
+	lostEnd bool // see log.Log.MayLackMarker
+	decided bool // see inherited.decided
+}
+
+// finding is the answer to a question.
+type finding struct {
+	circumstances
+	verdict verdict
 }
 
 func newMarkerRecovery(c *Coordinator) *MarkerRecovery {
 	return &MarkerRecovery{
 		c: c, started: make(chan struct{}), hurry: make(chan struct{}, 1), inherited: map[inheritedKey]*inherited{},
+		changed: make(log.Signal, 1),
 	}
 }
 
@@ -186,7 +201,8 @@ func (r *MarkerRecovery) run(ctx context.Context) {
 // suspect is an inherited transaction as it was before a question. The answer applies only while it stays that way.
 type suspect struct {
 	*inherited
-	seen log.ProducerInfo
+	seen   log.ProducerInfo
+	before circumstances
 }
 
 // stillOpen forgets the transactions that have ended or have another leader. If none is left, run must return.
@@ -200,7 +216,7 @@ func (r *MarkerRecovery) stillOpen() (open []suspect, more bool) {
 		seen, ok := p.Log.Producer(t.producerID)
 		leads := p.CheckLeader() == nil && p.LeaderEpoch() == t.leaderEpoch && r.c.partitionAt(nameOf(p)) == p
 		if leads && ok && seen.TxnFirstOffset == t.firstOffset {
-			open = append(open, suspect{t, seen})
+			open = append(open, suspect{t, seen, circumstances{lostEnd: p.Log.MayLackMarker(seen)}})
 		} else {
 			ended = append(ended, t)
 		}
@@ -208,7 +224,11 @@ func (r *MarkerRecovery) stillOpen() (open []suspect, more bool) {
 	slices.SortFunc(open, func(a, b suspect) int { return cmp.Compare(a.firstOffset, b.firstOffset) })
 	r.mu.Lock()
 	defer r.mu.Unlock()
+	for i, t := range open {
+		open[i].before.decided = t.decided
+	}
 	for _, t := range ended {
+		r.note(t, finding{})
 		if r.inherited[t.inheritedKey] == t {
 			delete(r.inherited, t.inheritedKey)
 		}
@@ -230,7 +250,7 @@ func (r *MarkerRecovery) settle(ctx context.Context, open []suspect) {
 			r.c.writeMissingMarker(t.partition, t.seen, found[i] == verdictCommitted)
 		}
 		r.mu.Lock()
-		t.verdict = found[i]
+		r.note(t.inherited, finding{t.before, found[i]})
 		r.mu.Unlock()
 	}
 }
@@ -240,7 +260,8 @@ func (r *MarkerRecovery) gatherVerdicts(ctx context.Context, open []suspect) []v
 	question := make([]openTxn, len(open))
 	for i, t := range open {
 		question[i] = openTxn{Producer: txn.Producer{ID: t.producerID, Epoch: t.seen.Epoch}, At: nameOf(t.partition)}
-		if skipsAfter(t.partition, t.firstOffset) {
+		if t.before.lostEnd {
+			question[i].LostEnd = true
 			question[i].Records = openRecordsOf(t.partition, t.seen)
 		}
 	}
@@ -263,7 +284,7 @@ func (r *MarkerRecovery) gatherVerdicts(ctx context.Context, open []suspect) []v
 	final = final || slices.ContainsFunc(silent, func(s relay.Unreachable) bool { return s.Unsupported })
 	for i := range found {
 		if final && found[i] == verdictNone {
-			found[i] = verdictUnknown
+			found[i] = verdictUnclaimed
 		}
 	}
 	return found
@@ -278,7 +299,7 @@ func (c *Coordinator) writeMissingMarker(p *replica.Partition, t log.ProducerInf
 	}
 	// Offsets of groups have no sequence numbers, so a protocol.HangingAbort would not notice further ones.
 	unchanged := func(now log.ProducerInfo) bool { return now == t }
-	if _, err := c.appendMarker(p, m, unchanged, unawaited{}); err == nil {
+	if _, err := c.appendMarker(p, m, markerOrigin{only: unchanged}, unawaited{}); err == nil {
 		c.config.Logger.Info("wrote a missing transaction marker, with the outcome that the coordinator has",
 			"topic", p.Topic.Name, "partition", p.Index, "producer", t.ProducerID, "first_offset", t.TxnFirstOffset,
 			"commit", commit)
@@ -291,53 +312,64 @@ type unawaited struct{}
 // Stored implements coordinator.Waiter.
 func (unawaited) Stored(uint64, *kerr.Error) {}
 
-// holdsWrite reports whether a write must be retried, because it would join an earlier transaction of its producer.
-func (r *MarkerRecovery) holdsWrite(p *replica.Partition, sender txn.Producer) bool {
+// checkWrite returns an error if a write could join an earlier transaction of its producer.
+func (r *MarkerRecovery) checkWrite(p *replica.Partition, sender txn.Producer) *kerr.Error {
 	open, ok := p.Log.Producer(sender.ID)
 	if !ok || open.TxnFirstOffset < 0 || sender.Epoch < open.Epoch {
-		return false
+		return nil
 	}
-	mayBeOwn := sender.Epoch == open.Epoch
-	if mayBeOwn && !skipsAfter(p, open.TxnFirstOffset) {
-		return false
+	mayBeOwn, lostEnd := sender.Epoch == open.Epoch, p.Log.MayLackMarker(open)
+	if mayBeOwn && !lostEnd {
+		return nil
 	}
 	t := r.lookUp(p, open)
-	if t == nil {
-		return false
+	switch {
+	case t == nil:
+		return nil
+	case lostEnd:
+		return r.checkWriteAfterLoss(t, mayBeOwn)
+	case r.holds(t, mayBeOwn):
+		return kerr.CoordinatorNotAvailable
 	}
-	if r.holds(t, mayBeOwn) {
-		return true
-	}
-	if !mayBeOwn {
-		r.warnOfMerge(t)
-	}
-	return false
+	r.warnOfMerge(t)
+	return nil
 }
 
-// holdsMarker reports whether a marker must be retried, because it may be that of a later transaction than the open
-// one.
-func (r *MarkerRecovery) holdsMarker(p *replica.Partition, m producer.Marker) bool {
+// markerAction is what a leader does with a marker.
+type markerAction int8
+
+const (
+	writeMarker markerAction = iota
+	retryMarker              // the sender gets an error that it retries
+	omitMarker               // the sender is told of success
+)
+
+// checkMarker keeps a marker from ending an earlier transaction than its own. answers is markerOrigin.answers.
+func (r *MarkerRecovery) checkMarker(p *replica.Partition, m producer.Marker, answers bool) markerAction {
 	open, ok := p.Log.Producer(m.ProducerID)
 	if !ok || open.TxnFirstOffset < 0 {
-		return false
+		return writeMarker
 	}
 	ahead := int(m.Epoch) - int(open.Epoch)
-	if ahead < 0 || (ahead == 1 && m.Version >= 2) {
-		return false
+	fenced := ahead < 0 || m.CoordinatorEpoch < open.CoordinatorEpoch // the log rejects it, and it decides nothing
+	if fenced || (ahead == 1 && m.Version >= 2) {
+		return writeMarker
 	}
 	t := r.lookUp(p, open)
 	if t == nil {
-		return false
+		return writeMarker
 	}
-	lostEnd := skipsAfter(p, t.firstOffset)
 	// Below version 2, the next epoch is that of a later transaction, or of an abort by the coordinator.
-	if (ahead > 0 || lostEnd) && r.holds(t, ahead <= 1) {
-		return true
-	}
-	if ahead > 1 || (lostEnd && open.Epoch != protocol.HighestEpoch) {
+	mayBeOwn, lostEnd := ahead <= 1, p.Log.MayLackMarker(open)
+	switch {
+	case lostEnd && answers:
+		return r.checkMarkerAfterLoss(t, mayBeOwn)
+	case (ahead > 0 || lostEnd) && r.holds(t, mayBeOwn):
+		return retryMarker
+	case !mayBeOwn || (lostEnd && open.Epoch != protocol.HighestEpoch):
 		r.warnOfMerge(t)
 	}
-	return false
+	return writeMarker
 }
 
 // lookUp is find for a request, which may reach a new leader before the observer does.
@@ -356,7 +388,7 @@ func (r *MarkerRecovery) lookUp(p *replica.Partition, open log.ProducerInfo) *in
 func (r *MarkerRecovery) holds(t *inherited, mayBeOwn bool) bool {
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	if t.verdict == verdictUnknown || (t.verdict == verdictRunning && mayBeOwn) {
+	if v := t.finding.verdict; v == verdictUnknown || v == verdictUnclaimed || (v == verdictRunning && mayBeOwn) {
 		return false
 	}
 	if t.heldSince.IsZero() {

@@ -71,7 +71,7 @@ func (d *delivery) attempt(t *txn.Txn, now txn.Instant) txn.Effects {
 	case isLedElsewhere(part):
 		c.sendMarker(part.Leadership().Leader, remoteMarker{d, marker})
 	default:
-		ended, err := c.appendMarker(part, marker, nil, d)
+		ended, err := c.appendMarker(part, marker, markerOrigin{answers: true}, d)
 		d.noteEnded(ended)
 		if err != nil && d.conclude(err) {
 			return d.marked(t, now)
@@ -144,12 +144,30 @@ func (d *delivery) subject() []any {
 	return []any{"transactional.id", d.slot.Key, "topic", d.at.Topic, "partition", d.at.Number}
 }
 
+// markerOrigin is what the sender of a marker says of it.
+type markerOrigin struct {
+	// only is nil unless the marker is for one hanging transaction. It reports whether the producer's state is still
+	// that of this transaction.
+	only func(log.ProducerInfo) bool
+	// answers is set for a coordinator that answers askVerdicts. Those of Apache Kafka do not, and cannot be told from
+	// its tool, which must be able to end a hanging transaction.
+	answers bool
+}
+
+// retryError returns the error for a marker that waits for a verdict.
+func (o markerOrigin) retryError() error {
+	code := kerr.ConcurrentTransactions
+	if !o.answers {
+		code = kerr.NotEnoughReplicas // one of the few after which Apache Kafka's coordinators retry
+	}
+	return fmt.Errorf("an earlier transaction may have lost its marker: %w", code)
+}
+
 // appendMarker ends a producer's transaction in a local partition. If it succeeds, w is told when the marker is
-// committed, which is also when read_committed consumers see it. only is nil unless the marker is for one hanging
-// transaction, and reports whether the producer's state is still that of this transaction. Below transaction
-// version 2, it returns the records that the marker has ended.
+// committed, which is also when read_committed consumers see it. Below transaction version 2, it returns the records
+// that the marker has ended.
 func (c *Coordinator) appendMarker(
-	p *replica.Partition, m producer.Marker, only func(log.ProducerInfo) bool, w coordinator.Waiter,
+	p *replica.Partition, m producer.Marker, from markerOrigin, w coordinator.Waiter,
 ) (ended openRecords, err error) {
 	if err := p.CheckLeader(); err != nil {
 		return ended, err
@@ -157,26 +175,28 @@ func (c *Coordinator) appendMarker(
 	if m.ProducerID < 0 || m.Epoch < 0 {
 		return ended, kerr.InvalidProducerEpoch
 	}
-	if err := p.Topic.CheckNotMirror(kerr.PolicyViolation); err != nil && only != nil {
+	if err := p.Topic.CheckNotMirror(kerr.PolicyViolation); err != nil && from.only != nil {
 		return ended, err
 	}
 	if err := p.CheckMinISR(); err != nil {
 		return ended, err
 	}
 	err = p.Verifications.WriteMarker(m.ProducerID, func() error {
-		if only != nil {
-			if state, ok := p.Log.Producer(m.ProducerID); !ok || !only(state) {
-				return kerr.InvalidTxnState
-			}
-		} else if c.recovery.holdsMarker(p, m) {
-			// Apache Kafka's coordinators retry after this error too.
-			return fmt.Errorf("an earlier transaction may have lost its marker: %w", kerr.NotEnoughReplicas)
+		action := writeMarker
+		if from.only == nil {
+			action = c.recovery.checkMarker(p, m, from.answers)
+		} else if state, ok := p.Log.Producer(m.ProducerID); !ok || !from.only(state) {
+			return kerr.InvalidTxnState
+		}
+		if action == retryMarker {
+			return from.retryError()
 		}
 		if p.Topic.Name == replica.OffsetsTopic {
 			return c.offsets.AppendMarker(p, m, w)
 		}
-		if p.IsConfirmedMirror() {
-			// The transaction has added the partition, but could not write to it. A marker would shift the offsets.
+		if action == omitMarker || p.IsConfirmedMirror() {
+			// The transaction has added the partition, but could not write to it. A marker would end the records of
+			// another one, or shift the offsets of the mirror.
 			c.Track(p, w, log.Appended{LastOffset: -1})
 			return nil
 		}
@@ -187,6 +207,9 @@ func (c *Coordinator) appendMarker(
 		}
 		if ok && m.Version < 2 {
 			ended = openRecordsOf(p, open)
+		}
+		if from.only != nil {
+			c.recovery.askSoon() // so that a Doubt ends at once
 		}
 		c.Track(p, w, appended)
 		return nil

@@ -81,7 +81,7 @@ func (c *Coordinator) markTopic(
 			continue
 		}
 		w := &requestedMarker{res: res, partition: part, wake: p.wake}
-		ended, err := c.appendMarker(part, m, p.only, w)
+		ended, err := c.appendMarker(part, m, markerOrigin{only: p.only, answers: p.reportsEnded}, w)
 		if err != nil {
 			res.fail(err)
 			continue

@@ -29,6 +29,9 @@ func (h *Handler) report(req *request, in *kmsg.ProduceRequestTopic, records []b
 	if relay.IsRelayed(req.Request) { // the console shows the error to its user
 		return
 	}
+	if errors.Is(err, errUncertain) { // not the producer's fault; health names the transaction that hangs
+		return
+	}
 	code := kafkaerr.Of(err)
 	r := refusal.Refusal{Topic: in.Topic, Size: len(records), Error: errorText(err, code), Lost: req.body.Acks == 0}
 	if t, _ := h.lookup(req.Version, in.Topic, in.TopicID); t != nil {

@@ -1,6 +1,7 @@
 package produce
 
 import (
+	"errors"
 	"fmt"
 	"time"
 
@@ -101,6 +102,9 @@ func (t *transaction) leave(p *replica.Partition) {
 	}
 }
 
+var errUncertain = errors.New("the partition has lost the end of its log, and with it the outcome of earlier " +
+	"records of this producer. Abort the transaction, and see gregor explain txn")
+
 // errorForVersion translates an error of the coordinator to one that the producer understands. Temporary ones become
 // NOT_ENOUGH_REPLICAS, on which every client retries.
 func (t *transaction) errorForVersion(err *kerr.Error) error {
@@ -109,6 +113,10 @@ func (t *transaction) errorForVersion(err *kerr.Error) error {
 		return nil
 	case err == kerr.ProducerFenced:
 		return kerr.InvalidProducerEpoch
+	case err == txncoord.ErrUncertain && t.version < abortableVersion:
+		return fmt.Errorf("%w: %w", errUncertain, kerr.InvalidTxnState)
+	case err == txncoord.ErrUncertain:
+		return fmt.Errorf("%w: %w", errUncertain, kerr.TransactionAbortable)
 	case err == kerr.TransactionAbortable && t.version < abortableVersion:
 		return fmt.Errorf("partition is not in the transaction: %w", kerr.InvalidTxnState)
 	case err == kerr.ConcurrentTransactions && t.version < addPartitionsVersion,

@@ -18,6 +18,9 @@ func (t *Txn) Includes(p Partition) bool {
 	return running && contains(t.meta.partitions, p)
 }
 
+// Partitions returns those of the running transaction. The caller must not change them.
+func (t *Txn) Partitions() []Partition { return t.meta.partitions }
+
 // RunsSince is when the transaction began, in milliseconds since 1970; ok is false when there is none.
 func (t *Txn) RunsSince() (millis int64, ok bool) {
 	return t.meta.started, t.meta.state == Ongoing || t.meta.state.prepared()

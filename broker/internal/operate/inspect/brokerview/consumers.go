@@ -80,6 +80,9 @@ func transactionProblems(held []txnview.Transaction) (all []problem.Problem) {
 		if t.Command != "" {
 			p.Fix = "commit or abort it in the producer. To abort it here, which discards its records"
 		}
+		if t.Uncertain {
+			p.Cause = "a transaction holds back read_committed consumers in a partition that has lost the end of its log"
+		}
 		if t.Status == txnview.Hanging {
 			p.Kind = problem.HangingTransaction
 			p.Cause = "a hanging transaction that may have been committed holds back read_committed consumers"

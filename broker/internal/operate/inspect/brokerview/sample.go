@@ -17,13 +17,13 @@ import (
 // When Sample runs.
 const firstSample, sampleInterval = 15 * time.Second, time.Minute
 
-// Start calls Sample regularly, until stop is called.
-func (a *Reporter) Start(supervisor *jobs.Supervisor) (stop func()) {
+// Start calls Sample regularly and after each wake, until stop is called.
+func (a *Reporter) Start(supervisor *jobs.Supervisor, wake <-chan struct{}) (stop func()) {
 	job := supervisor.Job(jobs.Spec{Symptom: "disks, groups and transactions cannot be checked", Fix: jobs.FixDisk})
 	ctx, cancel := context.WithCancel(context.Background())
 	var running sync.WaitGroup
 	sample := skipAfterPause(a.Sample)
-	running.Go(func() { job.Run(ctx, jobs.Schedule{First: firstSample, Every: sampleInterval}, sample) })
+	running.Go(func() { job.Run(ctx, jobs.Schedule{First: firstSample, Every: sampleInterval, Wake: wake}, sample) })
 	return func() {
 		cancel()
 		running.Wait()

@@ -64,9 +64,8 @@ type pin struct {
 	LastWrite   time.Time
 	IdleMillis  int64
 	// Loss describes the missing offsets that may have had the marker.
-	Loss string
-	// LostEnd is set if the log has lost its end since the first record, and has skipped the lost offsets.
-	LostEnd bool
+	Loss  string
+	Doubt txncoord.Doubt
 }
 
 func (c Config) pinnedPartitions(_ context.Context, req api.Request, scope Scope) (a leaderAnswer, _ error) {
@@ -87,6 +86,9 @@ func (c Config) pinnedPartitions(_ context.Context, req api.Request, scope Scope
 				return a, nil
 			}
 			found.Partition.Topic, found.Partition.Partition = t.Name, p.Index
+			if !found.Marked {
+				found.Doubt = c.Coordinator.Doubt(p, found.Producer.ID)
+			}
 			if !req.May(api.Read, api.Topic(t.Name)) {
 				found = pin{Partition: found.Partition, Hidden: true, Producer: noProducer()}
 				found.Partition.Later = 0
@@ -137,7 +139,6 @@ func findPin(l *log.Log, now time.Time) (pin, bool) {
 		found.Loss = err.Error()
 	}
 	waiting := l.Skips().Count(stable, high)
-	found.LostEnd = waiting < high-stable
 	found.Partition = Partition{LastStable: stable, HighWatermark: high, Waiting: waiting, Later: open}
 	return found, l.LastStable() == stable
 }

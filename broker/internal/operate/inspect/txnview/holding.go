@@ -8,6 +8,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kerr"
 
+	"gregor/broker/internal/coordinator/txncoord"
 	"gregor/broker/internal/coordinator/txncoord/txn"
 	"gregor/broker/internal/core/kafkaerr"
 	"gregor/broker/internal/core/relay"
@@ -34,13 +35,14 @@ func Holding(ctx context.Context, c relay.Caller, scope Scope) (Report, error) {
 	return r, nil
 }
 
-// HoldingHere returns the transactions that have held back partitions of this broker for too long. It asks other
-// brokers only if a transaction is open.
+// HoldingHere returns the transactions that have held back partitions of this broker for too long, or that are
+// uncertain. It asks other brokers only if a transaction is open.
 func HoldingHere(ctx context.Context, c relay.Caller) ([]Transaction, error) {
 	s := newSearch(c)
 	s.ledHere = true
 	held, err := s.holding(ctx, Scope{})
-	return slices.DeleteFunc(held, func(t Transaction) bool { return t.Age() < protocol.OverdueAfter }), err
+	mayPass := func(t Transaction) bool { return t.Age() < protocol.OverdueAfter && !t.Uncertain }
+	return slices.DeleteFunc(held, mayPass), err
 }
 
 // search gathers the answers for one report.
@@ -222,16 +224,18 @@ func join(pins []pin, found []coordinated) (held []Transaction, unclaimed []pin)
 		}
 	}
 	partitions := make([][]Partition, len(found))
-	lostEnd := make([]bool, len(found))
+	uncertain := make([]bool, len(found))
 	for _, p := range pins {
 		switch i, owned := owners[key{p.Producer.ID, nameOf(p.Partition)}]; {
 		case p.Hidden, p.Loss != "":
 			held = append(held, p.transaction(Unknown))
 		case p.Marked:
 			held = append(held, p.transaction(Replicating))
+		case p.Doubt == txncoord.Decided:
+			held = append(held, p.transaction(Hanging))
 		case owned:
 			partitions[i] = append(partitions[i], p.Partition)
-			lostEnd[i] = lostEnd[i] || p.LostEnd
+			uncertain[i] = uncertain[i] || p.Doubt != txncoord.NoDoubt
 		default:
 			unclaimed = append(unclaimed, p)
 		}
@@ -241,8 +245,9 @@ func join(pins []pin, found []coordinated) (held []Transaction, unclaimed []pin)
 			continue
 		}
 		one := t.transaction(partitions[i])
-		if lostEnd[i] {
-			one.Text += " " + lostEndCaveat
+		if uncertain[i] {
+			one.Uncertain = true
+			one.Text += " " + uncertainCaveat
 		}
 		held = append(held, one)
 	}
@@ -280,11 +285,15 @@ func (p pin) transaction(status Status) Transaction {
 	t := Transaction{
 		Status: status, ProducerID: p.Producer.ID, ProducerEpoch: p.Producer.Epoch, Coordinator: -1,
 		Since: p.LastWrite, AgeMillis: p.IdleMillis, Waiting: p.Partition.Waiting, Partitions: []Partition{p.Partition},
+		Uncertain: p.Doubt != txncoord.NoDoubt,
 	}
-	if status == Hanging {
+	switch {
+	case status == Hanging && t.Uncertain: // it gets no Command, because neither outcome is the safe one
+		t.Text = t.Advice.Add(describeUncertain(t, p))
+	case status == Hanging:
 		t.Command = abortHangingCommand(p)
 		t.Text = t.Advice.Add(describeHanging(t, commitHangingCommand(p)))
-	} else {
+	default:
 		t.Text = describeUncoordinated(t)
 	}
 	if p.Loss != "" {

@@ -5,6 +5,7 @@ import (
 	"strings"
 	"testing"
 
+	"gregor/broker/internal/coordinator/txncoord"
 	"gregor/broker/internal/coordinator/txncoord/txn"
 	"gregor/broker/internal/core/relay"
 )
@@ -25,12 +26,18 @@ func TestFilteredAnswerProvesNoHangingTransaction(t *testing.T) {
 	}
 }
 
-func TestRunningTransactionMayHoldEarlierRecordsAfterALostEnd(t *testing.T) {
+func TestUncertainTransactionHangsOnlyOnceItIsDecided(t *testing.T) {
 	running := []coordinated{{ID: []byte("t"), State: txn.Ongoing, Partitions: []TopicPartition{{Topic: "out"}}}}
-	for _, lostEnd := range []bool{false, true} {
-		held, _ := join([]pin{{Partition: Partition{Topic: "out"}, LostEnd: lostEnd}}, running)
-		if len(held) != 1 || strings.Contains(held[0].Text, lostEndCaveat) != lostEnd {
-			t.Errorf("with lostEnd=%v, got %+v", lostEnd, held)
+	for doubt, want := range map[txncoord.Doubt]Status{
+		txncoord.NoDoubt: Open, txncoord.MayBeRunning: Open, txncoord.Decided: Hanging,
+	} {
+		held, _ := join([]pin{{Partition: Partition{Topic: "out"}, Doubt: doubt}}, running)
+		if len(held) != 1 || held[0].Status != want || held[0].Overdue() != (doubt != txncoord.NoDoubt) {
+			t.Fatalf("with doubt %d, got %+v", doubt, held)
+		}
+		advice := held[0].Text + string(held[0].Command)
+		if strings.Contains(advice, "--start-offset") != (want == Hanging) {
+			t.Errorf("with doubt %d, the advice is: %s", doubt, advice)
 		}
 	}
 }

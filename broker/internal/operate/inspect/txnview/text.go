@@ -12,9 +12,9 @@ import (
 // maxSentences limits the transactions that a summary describes.
 const maxSentences = 5
 
-// lostEndCaveat is added to a running transaction, which the log cannot tell from an earlier one without a marker.
-const lostEndCaveat = "A partition has lost the end of its log, so the held records may include those of an earlier " +
-	"transaction that was committed or aborted. They would get the outcome of this one."
+// uncertainCaveat is added to a running transaction, which the log cannot tell from an earlier one without a marker.
+const uncertainCaveat = "A partition has lost the end of its log, so the held records may be those of an earlier " +
+	"transaction, and the producer cannot write there. They may still hang when this one has ended; look again then."
 
 func summarize(r Report) []string {
 	if len(r.Transactions) == 0 {
@@ -108,6 +108,16 @@ func describeHanging(t Transaction, commit advice.Line) advice.Text {
 	return advice.Textf("A hanging transaction of producer %d holds back %s.%s %s "+
 		"If it stays, find out from the application how it ended. Unless it was committed, abort it. "+
 		"If it was committed, run: %s", t.ProducerID, heldRecords(t), idle, cause, commit)
+}
+
+func describeUncertain(t Transaction, p pin) advice.Text {
+	show := advice.Command("consume", advice.Operand(p.Partition.Topic), "--partition", p.Partition.Partition,
+		"--from", p.Partition.LastStable, "--count", 1, "--read-uncommitted")
+	return advice.Textf("A hanging transaction of producer %d holds back %s. The partition has lost the end of its log, "+
+		"and no coordinator can tell whether the transaction was committed or aborted. The producer cannot write there "+
+		"until you end it. Its first record is shown by %s. Find out from the application how the transaction of that "+
+		"record ended, since its other partitions have that outcome. If it was committed, run %s. If it was aborted, run %s",
+		t.ProducerID, heldRecords(t), show, commitHangingCommand(p), abortHangingCommand(p))
 }
 
 func heldRecords(t Transaction) string {

@@ -88,6 +88,13 @@ func findHanging(ctx context.Context, s *admin.Session, partitions kadm.TopicsSe
 	if unknown, err = confirmHanging(ctx, s, unknown); err != nil {
 		return nil, err
 	}
+	if len(known) > 0 {
+		uncertain, err := explainedAsHanging(ctx, s)
+		if err != nil {
+			return nil, err
+		}
+		unknown = append(unknown, uncertain...)
+	}
 	suspects := map[location]bool{}
 	for _, t := range before {
 		suspects[t.location] = slices.Contains(unknown, t.name())
@@ -103,6 +110,25 @@ func confirmHanging(ctx context.Context, s *admin.Session, open []protocol.OpenT
 	}
 	if _, err = question.Ask(ctx, s, protocol.ConfirmHanging, open, &hanging); question.IsUnknown(err) {
 		return open, nil
+	}
+	return hanging, err
+}
+
+// explainedAsHanging also finds the transactions that hang while their producer runs one in the same partition. Only
+// the leader knows of those, since it has left out a marker.
+func explainedAsHanging(ctx context.Context, s *admin.Session) (hanging []protocol.OpenTxn, err error) {
+	var report protocol.TxnReport
+	if _, err = question.Ask(ctx, s, protocol.ExplainTxn, protocol.Subject{}, &report); question.IsUnknown(err) {
+		return nil, nil
+	}
+	for _, t := range report.Transactions {
+		if t.Status != protocol.TxnHanging || !t.Uncertain {
+			continue
+		}
+		for _, p := range t.Partitions {
+			at := placement.ID{Topic: p.Topic, Partition: p.Partition}
+			hanging = append(hanging, protocol.OpenTxn{ID: at, ProducerID: t.ProducerID})
+		}
 	}
 	return hanging, err
 }
@@ -124,7 +150,7 @@ func findOpen(ctx context.Context, client *kadm.Client, partitions kadm.TopicsSe
 	return open, err
 }
 
-// hangingAt refuses a transaction that a coordinator knows: after a marker in one partition, the rest could commit.
+// hangingAt refuses a transaction that may be running: after a marker in one partition, the rest could commit.
 func hangingAt(ctx context.Context, s *admin.Session, at location) (openInLog, error) {
 	hanging, err := findHanging(ctx, s, kadm.TopicsSet{at.Topic: {at.Partition: {}}})
 	if err != nil {
