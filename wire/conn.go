@@ -35,6 +35,7 @@ type conn struct {
 
 	sends        atomic.Uint32          // counts the starts and ends of sends, so it is odd during one
 	disconnected atomic.Pointer[ending] // see ConnInfo.Disconnect
+	fromBroker   atomic.Bool            // see ConnInfo.FromBroker
 
 	cohort     *cohort   // nil without ServeOnly, and once the connection has priority
 	restricted bool      // only the keys of ServeOnly are served
@@ -380,6 +381,9 @@ func (c *conn) handle() {
 	}
 	reply := c.dispatch(s)
 	c.consume()
+	if reply.Prioritize || reply.Exempt {
+		c.fromBroker.Store(true)
+	}
 	if reply.Prioritize {
 		c.prioritize()
 	} else if reply.Exempt && !c.exempt {

@@ -52,6 +52,10 @@ func (c *ConnInfo) CountConverted(records int64) {
 	}
 }
 
+// FromBroker reports whether a Reply has said that the connection is another broker's. It may be called from any
+// goroutine.
+func (c *ConnInfo) FromBroker() bool { return c != nil && c.conn != nil && c.conn.fromBroker.Load() }
+
 // Disconnect closes the connection at once and logs the cause. Requests that are waiting get no response. It may be
 // called from any goroutine.
 func (c *ConnInfo) Disconnect(cause error) {

@@ -11,7 +11,11 @@ import (
 	"testing"
 	"time"
 
+	"github.com/twmb/franz-go/pkg/kgo"
+	"github.com/twmb/franz-go/pkg/kmsg"
+
 	"gregor/broker"
+	"gregor/cmd/gregor/internal/client/connect"
 	"gregor/cmd/gregor/internal/clitest"
 	"gregor/cmd/gregor/internal/command/security"
 	"gregor/internal/config"
@@ -255,4 +259,30 @@ func TestUser(t *testing.T) {
 	admin := strings.TrimSpace(sh.read("secure/admin.password"))
 	sh.write("bob.properties", strings.NewReplacer(admin, "hunter2", `"admin"`, `"bob"`).Replace(sh.read("secure/admin.properties")))
 	sh.expect(1, "user list"+running+" -F bob.properties", "needs the permission describe")
+}
+
+func TestReplacedPasswordEndsOnlyTheSessionsOfAnother(t *testing.T) {
+	sh := newShell(t)
+	sh.expect(0, "security init secure")
+	running := sh.serve()
+	sh.input("one\n").expect(0, "user add alice --client-file alice.properties"+running)
+	client, err := (&connect.Options{ConfigFile: "alice.properties", Timeout: time.Minute}).Client(t.Context(), kgo.RequestRetries(0))
+	clitest.Check(t, err)
+	defer client.Close()
+	alice := client.SeedBrokers()[0]
+	request := func() error {
+		_, err := alice.Request(t.Context(), kmsg.NewPtrMetadataRequest())
+		return err
+	}
+	clitest.Check(t, request())
+	sh.input("one\n").expect(0, "user add alice --replace"+running)
+	clitest.Check(t, request())
+	sh.input("two\n").expect(0, "user add alice --replace"+running)
+	if request() == nil {
+		t.Error("the session of the replaced password goes on")
+	}
+
+	// Either change ends the command's own session, and must be complete nevertheless.
+	sh.expect(0, "user add admin --replace --generate --client-file next.properties"+running, "Changed the password")
+	sh.expect(0, "user delete admin alice --yes"+running+" -F next.properties", "Deleted 2 users.")
 }

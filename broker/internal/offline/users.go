@@ -10,6 +10,7 @@ import (
 	"gregor/broker/internal/offline/adopt"
 	"gregor/broker/internal/quorum/state"
 	"gregor/broker/internal/security/sasl/scram"
+	"gregor/broker/internal/security/sasl/tokens"
 	"gregor/broker/internal/storage/metadatadir"
 	"gregor/internal/config"
 	"gregor/internal/meta"
@@ -61,7 +62,10 @@ func (t Tools) EnsureUser(ctx context.Context, name, password string) (same bool
 func (t Tools) DeleteUser(ctx context.Context, name string) (existed bool, err error) {
 	err = t.withUsers(ctx, false, func(stored scram.Offline) (err error) {
 		existed, err = stored.Delete(ctx, name)
-		return err
+		if err != nil || !existed {
+			return err
+		}
+		return tokens.DeleteOf(ctx, stored.Tree, stored.Shared, name)
 	})
 	return existed, err
 }

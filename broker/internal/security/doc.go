@@ -13,6 +13,7 @@
 //	sasl/oauth     bearer tokens, checked against the keys of an identity provider
 //	sasl/gssapi    Kerberos tickets, checked against a keytab, and user names from principals
 //	sasl/replay    the Kerberos logins that must not be accepted again
+//	sasl/revocable tells a session that its login was taken away
 //	sasl/tokens    delegation tokens in the metadata tree
 //	credentialapi  the requests that change SCRAM credentials and delegation tokens
 //

@@ -13,7 +13,6 @@ import (
 	"gregor/internal/admin"
 	"gregor/internal/admin/acls"
 	"gregor/internal/limits/backoff"
-	"gregor/internal/protocol"
 	"gregor/internal/schema/schemaclient"
 )
 
@@ -22,8 +21,7 @@ type Target struct {
 	Cluster admin.Cluster
 	// Registry is called only if there are schemas.
 	Registry func(context.Context) (schemaclient.Client, error)
-	// Compare asks protocol.CompareCredentials. It returns nothing if the cluster does not know the question.
-	Compare func(context.Context, []protocol.Credential) ([]protocol.CredentialMatch, error)
+	Compare  admin.CompareCredentials
 }
 
 // Change is one line of a plan. Without a Key, it creates something, and New describes that.
@@ -66,10 +64,11 @@ type Plan struct {
 	// NewPasswords names the existing users whose passwords it replaces.
 	NewPasswords []string
 
-	target Target
-	state  *State
-	allow  func(Change) bool
-	steps  []step
+	target   Target
+	state    *State
+	allow    func(Change) bool
+	steps    []step
+	replaced []user // those of NewPasswords
 }
 
 // step makes some of the changes.
@@ -79,9 +78,11 @@ type step func(context.Context) error
 func Prepare(ctx context.Context, target Target, state *State, allow func(Change) bool) (p *Plan, err error) {
 	err = whileOvertaken(ctx, func() error {
 		p = &Plan{Changes: []Change{}, target: target, state: state, allow: allow}
-		// Schemas are first, because the registry cannot validate all of them in advance. Quotas and ACLs are last,
-		// because they may restrict the user who applies them.
-		for _, plan := range []step{p.planSchemas, p.planTopics, p.planUsers, p.planQuotas, p.planACLs} {
+		// Schemas are first, because the registry cannot validate all of them in advance. Quotas and ACLs are late,
+		// because they may restrict the user who applies them. A replaced password may even end its session.
+		for _, plan := range []step{
+			p.planSchemas, p.planTopics, p.planUsers, p.planQuotas, p.planACLs, p.planReplacedPasswords,
+		} {
 			if err := plan(ctx); err != nil {
 				return err
 			}

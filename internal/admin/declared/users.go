@@ -9,16 +9,17 @@ import (
 
 	"gregor/internal/admin"
 	"gregor/internal/protocol"
-	"gregor/internal/protocol/scramsalt"
 )
 
-// The numbers of SCRAM's mechanisms in Kafka's requests, and Kafka's default of iterations.
-const (
-	scramSHA256, scramSHA512 int8 = 1, 2
-	scramIterations               = 4096
-)
+// The numbers of SCRAM's mechanisms in Kafka's requests.
+const scramSHA256, scramSHA512 int8 = 1, 2
 
-var mechanisms = []int8{scramSHA256, scramSHA512}
+func (u user) passwords() []admin.Password {
+	return []admin.Password{
+		{User: u.name, Password: u.password, Mechanism: scramSHA256},
+		{User: u.name, Password: u.password, Mechanism: scramSHA512},
+	}
+}
 
 func (p *Plan) planUsers(ctx context.Context) error {
 	if len(p.state.users) == 0 {
@@ -54,11 +55,20 @@ func (p *Plan) planUsers(ctx context.Context) error {
 			p.withhold(u.place, change)
 			continue
 		}
+		p.add(u.place, change)
 		if exists {
 			p.NewPasswords = append(p.NewPasswords, u.name)
+			p.replaced = append(p.replaced, u)
+		} else {
+			p.steps = append(p.steps, p.setPasswords(u))
 		}
-		p.add(u.place, change)
-		p.steps = append(p.steps, func(ctx context.Context) error { return u.wrap(p.setPassword(ctx, u)) })
+	}
+	return nil
+}
+
+func (p *Plan) planReplacedPasswords(context.Context) error {
+	if len(p.replaced) > 0 {
+		p.steps = append(p.steps, p.setPasswords(p.replaced...))
 	}
 	return nil
 }
@@ -81,48 +91,16 @@ func listUsers(ctx context.Context, c admin.Cluster) (names []string, err error)
 
 // hasPassword is false if the cluster cannot tell.
 func (p *Plan) hasPassword(ctx context.Context, u user) (bool, error) {
-	var asked []protocol.Credential
-	for _, mechanism := range mechanisms {
-		asked = append(asked, protocol.Credential{User: u.name, Mechanism: mechanism})
-	}
-	stored, err := p.target.Compare(ctx, asked)
-	if err != nil || len(stored) != len(asked) {
-		return false, err
-	}
-	for i, c := range stored {
-		if c.Iterations == 0 {
-			return false, nil
-		}
-		asked[i].SaltedPassword, err = scramsalt.Apply(asked[i].Mechanism, u.password, c.Salt, int(c.Iterations))
-		if err != nil {
-			return false, err
-		}
-	}
-	stored, err = p.target.Compare(ctx, asked)
-	differs := slices.ContainsFunc(stored, func(c protocol.CredentialMatch) bool { return !c.Matches })
-	return len(stored) == len(asked) && !differs, err
+	stored, err := admin.ComparePasswords(ctx, p.target.Compare, u.passwords())
+	return !slices.ContainsFunc(stored, func(c protocol.CredentialMatch) bool { return !c.Matches }), err
 }
 
-// setPassword sends a request for each mechanism, because Kafka rejects one that names a user twice.
-func (p *Plan) setPassword(ctx context.Context, u user) error {
-	for _, mechanism := range mechanisms {
-		salt := scramsalt.New()
-		salted, err := scramsalt.Apply(mechanism, u.password, salt, scramIterations)
-		if err != nil {
-			return err
-		}
-		req := &kmsg.AlterUserSCRAMCredentialsRequest{Upsertions: []kmsg.AlterUserSCRAMCredentialsRequestUpsertion{
-			{Name: u.name, Mechanism: mechanism, Iterations: scramIterations, Salt: salt, SaltedPassword: salted},
-		}}
-		resp, err := req.RequestWith(ctx, admin.To(p.target.Cluster, admin.AnyBroker))
-		if err != nil {
-			return err
-		}
-		for _, r := range resp.Results {
-			if err := admin.ResponseError(r.ErrorCode, r.ErrorMessage); err != nil {
-				return fmt.Errorf("user %q: %w", u.name, err)
-			}
-		}
+func (p *Plan) setPasswords(users ...user) step {
+	var passwords []admin.Password
+	for _, u := range users {
+		passwords = append(passwords, u.passwords()...)
 	}
-	return nil
+	return func(ctx context.Context) error {
+		return users[0].wrap(admin.AlterUsers(ctx, admin.To(p.target.Cluster, admin.AnyBroker), p.target.Compare, passwords, nil))
+	}
 }

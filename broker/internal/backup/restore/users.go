@@ -110,7 +110,7 @@ func (p *plan) admitNodes(login *sasl.Login) error {
 	if p.hasPassword(login.User, login.Password, login.Mechanism) {
 		return nil
 	}
-	derived, err := scram.EncodePassword(login.Password, scram.Mechanisms())
+	derived, err := scram.EncodePassword(login.Password, scram.Mechanisms(), nil)
 	if err != nil {
 		return err
 	}

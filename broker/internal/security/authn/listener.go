@@ -82,7 +82,9 @@ func (l *Listener) handshakeFailed(conn *wire.ConnInfo, err error) {
 }
 
 func (l *Listener) newSession(conn *wire.ConnInfo, handshake *tls.ConnectionState) (wire.Session, error) {
-	s := &session{listener: l, client: audit.Client{Listener: l.Name, Address: conn.Remote}, principal: api.Anonymous()}
+	s := &session{
+		listener: l, conn: conn, client: audit.Client{Listener: l.Name, Address: conn.Remote}, principal: api.Anonymous(),
+	}
 	if handshake != nil {
 		stop, err := l.Certificates.WatchRevocation(*handshake, conn.Disconnect)
 		if err != nil {

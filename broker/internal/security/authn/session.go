@@ -11,6 +11,7 @@ import (
 	"gregor/broker/internal/core/api"
 	"gregor/broker/internal/security/audit"
 	"gregor/broker/internal/security/sasl"
+	"gregor/broker/internal/security/sasl/revocable"
 	"gregor/wire"
 )
 
@@ -31,10 +32,12 @@ const (
 // session is the login of one connection. It implements wire.Session and api.Identified.
 type session struct {
 	listener *Listener
+	conn     *wire.ConnInfo
 	client   audit.Client
 	maxFrame int32
 
-	stopWatching func() // for a revocation; nil without TLS
+	stopWatching      func() // for a revocation of the certificate; nil without TLS
+	stopWatchingLogin func() // nil before the first SASL login
 
 	state     state
 	mechanism string
@@ -43,6 +46,7 @@ type session struct {
 	// These stay as they are during a re-authentication.
 	principal       api.Principal
 	authenticated   bool
+	login           *revocable.Login
 	expires         time.Time // zero if the session has no end
 	reauthenticated time.Time // when the last re-authentication began
 }
@@ -69,6 +73,9 @@ func (s *session) Phase() wire.Phase {
 func (s *session) Admit(key int16) error {
 	switch key := kmsg.Key(key); s.state {
 	case loggedIn:
+		if err := revocationOf(s.conn, s.principal, s.login); err != nil {
+			return err
+		}
 		if s.expires.IsZero() || key == kmsg.SASLHandshake || s.listener.Now().Before(s.expires) {
 			return nil
 		}
@@ -108,6 +115,9 @@ func (s *session) Close() {
 	if s.stopWatching != nil {
 		s.stopWatching()
 	}
+	if s.stopWatchingLogin != nil {
+		s.stopWatchingLogin()
+	}
 	if s.exchange == nil {
 		return
 	}
@@ -139,6 +149,7 @@ func (s *session) accept(id *sasl.Identity) {
 	s.outcomes().succeeded.Add(1)
 	s.state, s.exchange, s.authenticated = loggedIn, nil, true
 	s.principal.Name, s.principal.Token, s.expires = id.Name, id.Token, id.Expires
+	s.watch(id.Login)
 	if limit := l.Settings().Lookup(l.Name, s.mechanism, "connections.max.reauth.ms").Duration(); limit > 0 {
 		if end := s.provedAt().Add(limit); s.expires.IsZero() || end.Before(s.expires) {
 			s.expires = end

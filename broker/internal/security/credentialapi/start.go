@@ -28,13 +28,6 @@ type Broker struct {
 
 // Start gives the SASL mechanisms the users and tokens of the metadata. It sets h.Tokens unless they are turned off.
 func (h *Handlers) Start(ctx context.Context, b Broker) (err error) {
-	h.Users.Observe(func(path string, keys configsync.Keys) {
-		if user, ok := scram.UserAt(path); ok {
-			if err := b.Logins.Users().Set(user, keys); err != nil {
-				h.Logger.Warn("user cannot log in until the password is set again", "user", user, "error", err)
-			}
-		}
-	})
 	h.loadDecoyKey(ctx, b)
 	if h.Tokens, err = h.openTokens(ctx, b); err != nil {
 		return fmt.Errorf("reading the delegation tokens: %w", err)
@@ -42,7 +35,21 @@ func (h *Handlers) Start(ctx context.Context, b Broker) (err error) {
 	if h.Tokens != nil {
 		b.Logins.SetTokens(h.Tokens)
 	}
+	h.Users.Observe(func(path string, keys configsync.Keys) {
+		if user, ok := scram.UserAt(path); ok {
+			h.setUser(b.Logins.Users(), user, keys)
+		}
+	})
 	return nil
+}
+
+func (h *Handlers) setUser(users *scram.Users, user string, keys configsync.Keys) {
+	existed := users.Has(user)
+	if err := users.Set(user, keys); err != nil {
+		h.Logger.Warn("user cannot log in until the password is set again", "user", user, "error", err)
+	} else if existed && !users.Has(user) && h.Tokens != nil {
+		h.Tokens.Revoke(user)
+	}
 }
 
 // loadDecoyKey waits until a listener uses SASL, so that the metadata of other brokers does not get the key.

@@ -113,7 +113,7 @@ func (b *builder) plain(s *site) (mechanism, error) {
 	users, passwords := plainUsers{}, map[string]string{}
 	for option, password := range s.options(jaas.PlainModule) {
 		if name, ok := strings.CutPrefix(option, jaas.UserOption); ok && password != "" {
-			users[name] = sha256.Sum256([]byte(password))
+			users[name] = plainUser{hash: sha256.Sum256([]byte(password))}
 			passwords[name] = password
 		}
 	}

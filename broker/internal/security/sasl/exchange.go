@@ -3,6 +3,8 @@ package sasl
 import (
 	"fmt"
 	"time"
+
+	"gregor/broker/internal/security/sasl/revocable"
 )
 
 // Identity is the result of a login.
@@ -13,6 +15,8 @@ type Identity struct {
 	Token bool
 	// Expires is when the client's credential ends, or zero if it does not.
 	Expires time.Time
+	// Login ends if the credential is taken away. It is nil if another service has issued the credential.
+	Login *revocable.Login
 }
 
 // Exchange is one login. It is used by one goroutine, and not after it has returned an identity or an error.

@@ -4,11 +4,38 @@ import (
 	"bytes"
 	"crypto/sha256"
 	"crypto/subtle"
+
+	"gregor/broker/internal/security/sasl/revocable"
 )
 
-// plainUsers is the Exchange of PLAIN (RFC 4616), which has one step and so needs no state. It has the hash of each
-// user's password, so that the time of a comparison does not depend on a length.
-type plainUsers map[string][sha256.Size]byte
+// plainUsers is the Exchange of PLAIN (RFC 4616), which has one step and so needs no state.
+type plainUsers map[string]plainUser
+
+type plainUser struct {
+	hash  [sha256.Size]byte // of the password, so that the time of a comparison does not depend on a length
+	login *revocable.Login
+}
+
+// succeed takes the place of the previous users, and ends the logins that are gone or have another password. It is
+// called before the first login.
+func (users plainUsers) succeed(previous plainUsers) {
+	for name, user := range users {
+		switch old, existed := previous[name]; {
+		case !existed:
+			user.login = revocable.New()
+		case old.hash != user.hash:
+			user.login = old.login.Replace()
+		default:
+			user.login = old.login
+		}
+		users[name] = user
+	}
+	for name, old := range previous {
+		if _, stays := users[name]; !stays {
+			old.login.Remove()
+		}
+	}
+}
 
 func (users plainUsers) Step(token []byte) ([]byte, *Identity, error) {
 	parts := bytes.SplitN(token, []byte{0}, 4)
@@ -25,7 +52,7 @@ func (users plainUsers) Step(token []byte) ([]byte, *Identity, error) {
 	const invalid = "Authentication failed: Invalid username or password"
 	want, known := users[user]
 	got := sha256.Sum256(password)
-	matches := subtle.ConstantTimeCompare(got[:], want[:]) == 1
+	matches := subtle.ConstantTimeCompare(got[:], want.hash[:]) == 1
 	switch {
 	case !known:
 		return nil, nil, newError(invalid, user, reasonUnknownUser)
@@ -34,5 +61,5 @@ func (users plainUsers) Step(token []byte) ([]byte, *Identity, error) {
 	case authorizationID != "" && authorizationID != user:
 		return nil, nil, newError(messageImpersonation, user, reasonImpersonation)
 	}
-	return []byte{}, &Identity{Name: user}, nil
+	return []byte{}, &Identity{Name: user, Login: want.login}, nil
 }

@@ -6,9 +6,9 @@ import (
 	"fmt"
 	"slices"
 	"strings"
-	"time"
 
 	"gregor/broker/internal/security/sasl/scram"
+	"gregor/broker/internal/security/sasl/tokens"
 )
 
 // maxSCRAMMessage bounds what a connection makes the broker keep between the two steps. Real messages have 200 bytes.
@@ -16,8 +16,8 @@ const maxSCRAMMessage = 8 << 10
 
 // Tokens finds delegation tokens.
 type Tokens interface {
-	// Credential returns the SCRAM credential of a token that has not expired, and the name of its owner.
-	Credential(id string, m scram.Mechanism) (c scram.Credential, owner string, expires time.Time, err error)
+	// Credential returns what a login with a token that has not expired is checked against.
+	Credential(id string, m scram.Mechanism) (tokens.Credential, error)
 }
 
 // scramExchange is a login with SCRAM (RFC 5802), without channel binding.
@@ -90,15 +90,16 @@ func (e *scramExchange) findCredential(isToken bool) {
 	e.identity = Identity{Name: e.user, Token: isToken}
 	switch {
 	case !isToken:
-		var known bool
-		if e.credential, known = e.users.Get(e.user, e.mechanism); !known {
+		e.credential, e.identity.Login = e.users.Login(e.user, e.mechanism)
+		if e.identity.Login == nil {
 			e.refusal = reasonUnknownUser + ", or no credential for " + e.mechanism.String()
 		}
 	case e.tokens == nil:
 		e.refusal = "delegation tokens are disabled"
 	default:
-		var err error
-		if e.credential, e.identity.Name, e.identity.Expires, err = e.tokens.Credential(e.user, e.mechanism); err != nil {
+		c, err := e.tokens.Credential(e.user, e.mechanism)
+		e.credential, e.identity = c.SCRAM, Identity{Name: c.Owner, Token: true, Expires: c.Expires, Login: c.Login}
+		if err != nil {
 			e.refusal = err.Error()
 		}
 	}

@@ -48,6 +48,13 @@ type generation struct {
 	files     filewatch.Versions // the JAAS file, keytabs and providers' trust stores
 }
 
+// succeed passes the logins of PLAIN on from the previous generation.
+func (g *generation) succeed(previous *generation) {
+	for name, l := range g.listeners {
+		l.plainUsers().succeed(previous.listeners[name].plainUsers())
+	}
+}
+
 type warning struct{ key, text string }
 
 // NewSet returns a set without listeners.
@@ -87,7 +94,8 @@ func (s *Set) SetTokens(tokens Tokens) { s.tokens.Store(&tokens) }
 func (s *Set) SetDecoyKey(key []byte) { s.decoyKey.Store(&key) }
 
 // Prepare builds the listeners that the settings describe, and reads the files and keys that they name. Nothing changes
-// until commit is called. The error joins a *config.ValueError for each listener that cannot be built.
+// until commit is called, and only one commit may run at a time. The error joins a *config.ValueError for each listener
+// that cannot be built.
 func (s *Set) Prepare(conf *config.Server) (commit func(), err error) {
 	b := &builder{set: s, conf: conf}
 	b.next = generation{listeners: map[string]*Listener{}, keys: map[keySource]*oauth.Keys{}, files: filewatch.Versions{}}
@@ -107,7 +115,9 @@ func (s *Set) Prepare(conf *config.Server) (commit func(), err error) {
 	}
 	next := b.next // a copy, so that the builder with its passwords is not kept
 	return func() {
-		old := s.current.Swap(&next)
+		old := s.current.Load()
+		next.succeed(old)
+		s.current.Store(&next)
 		for _, w := range next.warnings {
 			if !slices.Contains(old.warnings, w) {
 				s.logger.Warn("check this setting", "key", w.key, "what", w.text)
@@ -186,10 +196,16 @@ type mechanism struct {
 func (l *Listener) Mechanisms() []string { return l.names }
 
 // PlainUsers returns the sorted names of the users of PLAIN.
-func (l *Listener) PlainUsers() []string {
+func (l *Listener) PlainUsers() []string { return slices.Sorted(maps.Keys(l.plainUsers())) }
+
+// plainUsers returns nil if l is nil or lacks PLAIN.
+func (l *Listener) plainUsers() plainUsers {
+	if l == nil {
+		return nil
+	}
 	exchange, _ := l.Begin(plainName)
 	users, _ := exchange.(plainUsers)
-	return slices.Sorted(maps.Keys(users))
+	return users
 }
 
 // PlainPasswords returns the passwords of the users of PLAIN, or nil without Set.KeepPasswords.

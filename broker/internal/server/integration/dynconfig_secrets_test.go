@@ -42,7 +42,7 @@ func TestUsersChangeAtRunTimeAndNoPasswordShows(t *testing.T) {
 	if got := setUsers(c, line); got != kafkatest.Altered {
 		t.Fatal(got)
 	}
-	b.DialAs("altered")
+	c = b.DialAs("altered")
 	if b.Dial().TryLogin("reloaded", brokertest.Password("reloaded")).ErrorCode == 0 {
 		t.Error("a removed user can log in")
 	}

@@ -125,7 +125,7 @@ func ChangePassword(ctx context.Context, c relay.Caller, name, password string) 
 	apply := func(ctx context.Context) error { return setPassword(ctx, c, u, password) }
 	change := newChange("Changed the password of "+prose.Quote(name)+".", apply,
 		fmt.Sprintf("Replaces the password of %s for %s.", prose.Quote(name), strings.Join(u.Mechanisms, " and ")),
-		"Its console sessions end. Its Kafka clients need the new password when they next log in.")
+		"Its console sessions and Kafka connections end, unless the password stays the same.")
 	if isSender(c.Request(), name) {
 		change.Warnings = append(change.Warnings, "This is your own user. You will have to log in again.")
 	}
@@ -138,15 +138,14 @@ func RemoveUser(ctx context.Context, c relay.Caller, name string) (Change, error
 	if err != nil {
 		return Change{}, err
 	}
-	req := kmsg.NewPtrAlterUserSCRAMCredentialsRequest()
+	var credentials []admin.Credential
 	for _, info := range u.credentials {
-		req.Deletions = append(req.Deletions,
-			kmsg.AlterUserSCRAMCredentialsRequestDeletion{Name: name, Mechanism: info.Mechanism})
+		credentials = append(credentials, admin.Credential{Name: name, Mechanism: info.Mechanism})
 	}
-	apply := func(ctx context.Context) error { return alterUser(ctx, c, req) }
+	apply := func(ctx context.Context) error { return admin.AlterUsers(ctx, local{c}, nil, nil, credentials) }
 	change := newChange("Removed user "+prose.Quote(name)+".", apply,
 		fmt.Sprintf("Removes the password of %s for %s.", prose.Quote(name), strings.Join(u.Mechanisms, " and ")),
-		"Its console sessions end. Its ACLs, quotas, delegation tokens and open Kafka connections stay.")
+		"Its console sessions, Kafka connections and delegation tokens end. Its ACLs and quotas stay.")
 	if change.LocksOut = isSender(c.Request(), name); change.LocksOut {
 		change.Warnings = append(change.Warnings, ownUserWarning)
 	}
@@ -164,24 +163,22 @@ func setPassword(ctx context.Context, c relay.Caller, u User, password string) e
 	if err := CheckPassword(password); err != nil {
 		return err
 	}
-	req := kmsg.NewPtrAlterUserSCRAMCredentialsRequest()
+	var passwords []admin.Password
 	for _, info := range u.credentials {
-		salt, iterations := scram.NewSalt(), min(max(info.Iterations, scram.MinIterations), scram.MaxIterations)
-		salted, err := scram.Mechanism(info.Mechanism).Salted(password, salt, iterations)
-		if err != nil {
-			return err
-		}
-		req.Upsertions = append(req.Upsertions, kmsg.AlterUserSCRAMCredentialsRequestUpsertion{
-			Name: u.Name, Mechanism: info.Mechanism, Iterations: iterations, Salt: salt, SaltedPassword: salted,
+		passwords = append(passwords, admin.Password{
+			User: u.Name, Password: password, Mechanism: info.Mechanism,
+			Iterations: min(max(info.Iterations, scram.MinIterations), scram.MaxIterations),
 		})
 	}
-	return alterUser(ctx, c, req)
+	compare := func(ctx context.Context, asked []protocol.Credential) ([]protocol.CredentialMatch, error) {
+		return relay.Ask(ctx, c, c.Cluster().Self, protocol.CompareCredentials, asked)
+	}
+	return admin.AlterUsers(ctx, local{c}, compare, passwords, nil)
 }
 
-func alterUser(ctx context.Context, c relay.Caller, req *kmsg.AlterUserSCRAMCredentialsRequest) error {
-	resp, err := relay.SendLocal[*kmsg.AlterUserSCRAMCredentialsResponse](ctx, c, req)
-	if err != nil {
-		return err
-	}
-	return relay.ErrorOf(resp.Results[0].ErrorCode, resp.Results[0].ErrorMessage)
+// local sends the requests for users, ACLs and quotas, which are never relayed to another broker.
+type local struct{ caller relay.Caller }
+
+func (l local) Request(ctx context.Context, req kmsg.Request) (kmsg.Response, error) {
+	return relay.SendLocal[kmsg.Response](ctx, l.caller, req)
 }

@@ -1,6 +1,7 @@
 package scram
 
 import (
+	"bytes"
 	"crypto/hmac"
 	"crypto/pbkdf2"
 	"crypto/sha256"
@@ -78,6 +79,15 @@ func (m Mechanism) sign(key []byte, text string) []byte {
 type Credential struct {
 	Salt, StoredKey, ServerKey []byte
 	Iterations                 int32
+}
+
+// replaces reports whether c is known to be of another password than old. With an unrelated salt it may be of the same
+// one, which operators set again routinely.
+func (c Credential) replaces(old Credential) bool {
+	if bytes.Equal(c.Salt, old.Salt) {
+		return c.Iterations == old.Iterations && !bytes.Equal(c.StoredKey, old.StoredKey)
+	}
+	return scramsalt.Replaces(c.Salt, old.Salt)
 }
 
 // Derive returns the credential of a password. Like Kafka, it does not normalize the password.

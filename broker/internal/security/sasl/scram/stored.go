@@ -11,6 +11,7 @@ import (
 	"gregor/broker/internal/core/metatree"
 	"gregor/internal/limits/quota"
 	"gregor/internal/meta"
+	"gregor/internal/protocol/scramsalt"
 )
 
 const (
@@ -95,7 +96,11 @@ func (o Offline) Load(ctx context.Context, users *Users) error {
 // Set replaces all credentials of a user with those of a password, one for each of the mechanisms, so that an earlier
 // password stops working. The user's quotas stay.
 func (o Offline) Set(ctx context.Context, user, password string, mechanisms []Mechanism) error {
-	credentials, err := EncodePassword(password, mechanisms)
+	stored, err := o.Config(ctx, user)
+	if err != nil {
+		return err
+	}
+	credentials, err := EncodePassword(password, mechanisms, stored)
 	if err != nil {
 		return err
 	}
@@ -106,11 +111,17 @@ func (o Offline) Set(ctx context.Context, user, password string, mechanisms []Me
 	return err
 }
 
-// EncodePassword returns new credentials for a password, as keys of a user's configuration.
-func EncodePassword(password string, mechanisms []Mechanism) (map[string]string, error) {
+// EncodePassword returns the credentials for a password, as keys of a user's configuration. They take the place of
+// those in stored, which may be nil.
+func EncodePassword(password string, mechanisms []Mechanism, stored map[string]string) (map[string]string, error) {
 	credentials := map[string]string{}
 	for _, m := range mechanisms {
-		c, err := m.Derive(password, NewSalt(), MinIterations)
+		old, unusable := Decode(stored[m.String()])
+		same := false
+		if unusable == nil {
+			same, _ = m.Matches(old, password) // an error is repeated below, unless it is about the old credential
+		}
+		c, err := m.Derive(password, scramsalt.For(old.Salt, same), MinIterations)
 		if err != nil {
 			return nil, err
 		}

@@ -11,19 +11,26 @@ import (
 	"strings"
 	"sync"
 
+	"gregor/broker/internal/security/sasl/revocable"
 	"gregor/internal/protocol/scramsalt"
 )
 
 // Users holds the credentials of all users in memory. The zero value is empty and ready to use.
 type Users struct {
 	mu          sync.RWMutex
-	credentials map[account]Credential
+	credentials map[account]held
 	shapes      map[shape]int // how many credentials have each
 }
 
 type account struct {
 	user      string
 	mechanism Mechanism
+}
+
+// held is a credential with the login that its sessions watch.
+type held struct {
+	Credential
+	login *revocable.Login
 }
 
 // shape is what a client learns about a credential without knowing the password.
@@ -50,34 +57,51 @@ func shapeOf(m Mechanism, c Credential) shape {
 }
 
 // Set replaces the credentials of a user with those in the user's configuration. A credential that cannot be used is
-// removed, and named in the error.
+// removed, and named in the error. It ends the logins that the change takes away.
 func (u *Users) Set(user string, config map[string]string) (err error) {
 	u.mu.Lock()
 	defer u.mu.Unlock()
 	for _, m := range Mechanisms() {
-		u.remove(account{user, m})
+		a := account{user, m}
 		text, ok := config[m.String()]
-		if !ok {
-			continue
-		}
-		switch c, problem := Decode(text); {
+		c, problem := Decode(text)
+		switch {
+		case !ok:
+			u.revoke(a)
 		case problem != nil:
+			u.revoke(a)
 			err = errors.Join(err, fmt.Errorf("%s %w", m, problem))
 		case c.Iterations < MinIterations:
+			u.revoke(a)
 			err = errors.Join(err, fmt.Errorf("%s credential has fewer than %d iterations", m, MinIterations))
 		default:
-			u.add(account{user, m}, c)
+			u.put(a, c)
 		}
 	}
 	return err
 }
 
-func (u *Users) add(a account, c Credential) {
+func (u *Users) put(a account, c Credential) {
 	if u.credentials == nil {
-		u.credentials, u.shapes = map[account]Credential{}, map[shape]int{}
+		u.credentials, u.shapes = map[account]held{}, map[shape]int{}
 	}
-	u.credentials[a] = c
+	old, existed := u.credentials[a]
+	login := old.login
+	if !existed {
+		login = revocable.New()
+	} else if c.replaces(old.Credential) {
+		login = login.Replace()
+	}
+	u.remove(a)
+	u.credentials[a] = held{c, login}
 	u.shapes[shapeOf(a.mechanism, c)]++
+}
+
+func (u *Users) revoke(a account) {
+	if old, existed := u.credentials[a]; existed {
+		old.login.Remove()
+		u.remove(a)
+	}
 }
 
 func (u *Users) remove(a account) {
@@ -86,7 +110,7 @@ func (u *Users) remove(a account) {
 		return
 	}
 	delete(u.credentials, a)
-	s := shapeOf(a.mechanism, c)
+	s := shapeOf(a.mechanism, c.Credential)
 	if u.shapes[s]--; u.shapes[s] == 0 {
 		delete(u.shapes, s)
 	}
@@ -107,10 +131,24 @@ func (u *Users) SetPassword(user, password string) error {
 
 // Get returns the credential of a user, which must not be modified.
 func (u *Users) Get(user string, m Mechanism) (Credential, bool) {
+	c, login := u.Login(user, m)
+	return c, login != nil
+}
+
+// Login is Get for a session. The login is nil if the user has no such credential.
+func (u *Users) Login(user string, m Mechanism) (Credential, *revocable.Login) {
 	u.mu.RLock()
 	defer u.mu.RUnlock()
-	c, ok := u.credentials[account{user, m}]
-	return c, ok
+	h := u.credentials[account{user, m}]
+	return h.Credential, h.login
+}
+
+// Has reports whether a user has any credential.
+func (u *Users) Has(user string) bool {
+	return slices.ContainsFunc(Mechanisms(), func(m Mechanism) bool {
+		_, ok := u.Get(user, m)
+		return ok
+	})
 }
 
 // Empty reports whether no user has a credential.

@@ -76,15 +76,18 @@ func (s *Store) Expire(ctx context.Context, hmac []byte, by string, periodMs int
 	})
 }
 
-// sweep deletes the expired tokens. Every broker does, so that none depends on the controller having the secret key.
+// sweep deletes the expired and the revoked tokens. Every broker does, so that none depends on the controller having
+// the secret key.
 func (s *Store) sweep(ctx context.Context) error {
 	errRenewed := errors.New("token was renewed")
 	for _, candidate := range s.All() {
-		if !candidate.expired(s.config.Earliest().UnixMilli()) {
+		e := s.entryOf(candidate.ID)
+		revoked := e != nil && e.isRevoked()
+		if !revoked && !candidate.expired(s.config.Earliest().UnixMilli()) {
 			continue
 		}
 		_, err := s.update(ctx, candidate.ID, func(t *Token, now int64) (keep bool, err error) {
-			if !t.expired(now) {
+			if !revoked && !t.expired(now) {
 				return false, errRenewed
 			}
 			return false, nil

@@ -37,7 +37,7 @@ func (f *follower) start(ctx, background context.Context) (err error) {
 
 func (f *follower) run(ctx context.Context) {
 	supervisor := f.store.config.Jobs
-	sweep := supervisor.Job(jobs.Spec{Symptom: "expired delegation tokens cannot be deleted", Fix: jobs.FixMetadata})
+	sweep := supervisor.Job(jobs.Spec{Symptom: "expired or revoked delegation tokens cannot be deleted", Fix: jobs.FixMetadata})
 	follow := supervisor.Job(jobs.Spec{Symptom: "changes of delegation tokens cannot be followed", Fix: jobs.FixMetadata})
 	sweeps := time.NewTicker(f.store.config.SweepInterval)
 	defer sweeps.Stop()
@@ -47,6 +47,9 @@ func (f *follower) run(ctx context.Context) {
 		select {
 		case <-ctx.Done():
 			return
+		case <-f.store.revoked:
+			sweeps.Reset(time.Millisecond)
+			continue
 		case <-sweeps.C:
 			if sweep.Do(ctx, f.store.sweep) != nil {
 				sweeps.Reset(min(retryDelay, f.store.config.SweepInterval))

@@ -15,6 +15,7 @@ import (
 
 	"gregor/broker/internal/core/jobs"
 	"gregor/broker/internal/core/metatree"
+	"gregor/broker/internal/security/sasl/revocable"
 	"gregor/broker/internal/security/sasl/scram"
 	"gregor/internal/meta"
 )
@@ -40,6 +41,7 @@ type Config struct {
 // Store has the tokens of a cluster. It is safe for concurrent use.
 type Store struct {
 	catchUps chan chan<- error // from CatchUp to the goroutine
+	revoked  chan struct{}     // from Revoke to the goroutine
 	config   Config
 	cancel   context.CancelFunc
 	running  sync.WaitGroup
@@ -55,6 +57,7 @@ type Store struct {
 // entry is a token in memory. It is replaced, not changed.
 type entry struct {
 	Token
+	login       *revocable.Login // once it has ended, the token is refused until it is deleted
 	hmac        []byte
 	credentials map[scram.Mechanism]func() (scram.Credential, error) // each is derived at its first use
 }
@@ -68,7 +71,7 @@ type Issued struct {
 // Open reads the tokens and starts following their changes.
 func Open(ctx context.Context, c Config) (*Store, error) {
 	s := &Store{config: c, byID: map[string]*entry{}, byHMAC: map[string]*entry{}, requested: map[string]int{}}
-	s.catchUps = make(chan chan<- error)
+	s.catchUps, s.revoked = make(chan chan<- error), make(chan struct{}, 1)
 	if c.Earliest == nil {
 		s.config.Earliest = c.Now
 	}
@@ -113,23 +116,35 @@ func (s *Store) All() []Issued {
 	return all
 }
 
-// Credential returns what a login with a token is checked against, and the name of the token's owner.
-func (s *Store) Credential(id string, m scram.Mechanism) (c scram.Credential, owner string, expires time.Time, err error) {
-	s.mu.RLock()
-	e := s.byID[id]
-	s.mu.RUnlock()
-	if e == nil {
-		return c, "", expires, errors.New("unknown delegation token")
+// Credential is a token as a login needs it.
+type Credential struct {
+	SCRAM   scram.Credential
+	Owner   string // the name of a user
+	Expires time.Time
+	Login   *revocable.Login
+}
+
+// Credential returns what a login with a token is checked against.
+func (s *Store) Credential(id string, m scram.Mechanism) (Credential, error) {
+	e := s.entryOf(id)
+	if e == nil || e.isRevoked() {
+		return Credential{}, errors.New("unknown delegation token")
 	}
 	owner, isUser := strings.CutPrefix(e.Owner, "User:")
 	switch {
 	case e.expired(s.nowMs()):
-		return c, "", expires, errors.New("expired delegation token")
+		return Credential{}, errors.New("expired delegation token")
 	case !isUser:
-		return c, "", expires, errors.New("the owner of the delegation token is not a user")
+		return Credential{}, errors.New("the owner of the delegation token is not a user")
 	}
-	c, err = e.credentials[m]()
-	return c, owner, time.UnixMilli(min(e.ExpiryMs, e.MaxMs)), err
+	c, err := e.credentials[m]()
+	return Credential{SCRAM: c, Owner: owner, Expires: time.UnixMilli(min(e.ExpiryMs, e.MaxMs)), Login: e.login}, err
+}
+
+func (s *Store) entryOf(id string) *entry {
+	s.mu.RLock()
+	defer s.mu.RUnlock()
+	return s.byID[id]
 }
 
 func (s *Store) nowMs() int64 { return s.config.Now().UnixMilli() }
@@ -147,13 +162,20 @@ func (s *Store) remember(id string, t *Token) *entry {
 		}
 	}
 	if t == nil {
+		if old != nil {
+			old.login.Remove()
+		}
 		return nil
 	}
 	e := &entry{Token: *t}
 	if old != nil {
-		e.hmac, e.credentials = old.hmac, old.credentials
+		e.login, e.hmac, e.credentials = old.login, old.hmac, old.credentials
 	} else {
+		e.login = revocable.New()
 		e.hmac, e.credentials = s.secretsOf(id)
+	}
+	if old != nil && e.ExpiryMs < old.ExpiryMs { // its sessions were told a later end
+		e.login = e.login.Replace()
 	}
 	s.byID[id], s.byHMAC[string(e.hmac)] = e, e
 	s.requested[e.Requester]++
@@ -191,10 +213,14 @@ func (s *Store) read(ctx context.Context, id string) (_ *Token, version int32, e
 	return found, version, nil
 }
 
-// write changes the node of a token, and tells the other brokers in the same step.
 func (s *Store) write(ctx context.Context, id string, op meta.Op) error {
-	if s.config.SessionEnd == nil {
-		return s.config.Tree.Multi(ctx, op)
+	return write(ctx, s.config.Tree, s.config.SessionEnd != nil, id, op)
+}
+
+// write changes the node of a token. In a shared tree, it tells the other brokers in the same step.
+func write(ctx context.Context, tree meta.Tree, shared bool, id string, op meta.Op) error {
+	if !shared {
+		return tree.Multi(ctx, op)
 	}
-	return s.config.Tree.Multi(ctx, op, meta.SequentialOp(ChangesPath+"/token_change_", []byte(id)))
+	return tree.Multi(ctx, op, meta.SequentialOp(ChangesPath+"/token_change_", []byte(id)))
 }

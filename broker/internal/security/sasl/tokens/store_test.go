@@ -95,12 +95,12 @@ func TestLifeOfAToken(t *testing.T) {
 		want(5*hour, nil)(s.Expire(ctx, issued.HMAC, alice, math.MaxInt64))
 
 		restarted := open(t, tree, nil)
-		if _, owner, _, err := restarted.Credential(issued.ID, scram.SHA256); err != nil || owner != "alice" {
-			t.Errorf("after a restart: %q, %v", owner, err)
+		if c, err := restarted.Credential(issued.ID, scram.SHA256); err != nil || c.Owner != "alice" {
+			t.Errorf("after a restart: %q, %v", c.Owner, err)
 		}
 		<-time.After(5 * time.Hour)
 		want(0, kerr.DelegationTokenExpired)(s.Renew(ctx, issued.HMAC, alice, -1))
-		if _, _, _, err := s.Credential(issued.ID, scram.SHA256); err == nil {
+		if _, err := s.Credential(issued.ID, scram.SHA256); err == nil {
 			t.Error("an expired token can log in")
 		}
 		<-time.After(24 * time.Hour)

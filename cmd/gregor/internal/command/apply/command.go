@@ -189,7 +189,7 @@ func (s *session) export(ctx context.Context, _ []string) error {
 }
 
 func (s *session) target() declared.Target {
-	return declared.Target{Cluster: s.Transport(), Registry: s.openRegistry, Compare: s.compare}
+	return declared.Target{Cluster: s.Transport(), Registry: s.openRegistry, Compare: question.CompareWithin(s.Session)}
 }
 
 func (s *session) openRegistry(ctx context.Context) (client schemaclient.Client, err error) {
@@ -205,14 +205,4 @@ func (s *session) closeRegistry() {
 	if s.connection != nil {
 		s.connection.Close()
 	}
-}
-
-func (s *session) compare(ctx context.Context, asked []protocol.Credential) (stored []protocol.CredentialMatch, err error) {
-	ctx, cancel := s.RenewTimeout(ctx)
-	defer cancel()
-	_, err = question.Ask(ctx, s.Session, protocol.CompareCredentials, asked, &stored)
-	if question.IsUnknown(err) {
-		return nil, nil
-	}
-	return stored, err
 }

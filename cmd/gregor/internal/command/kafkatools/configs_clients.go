@@ -17,6 +17,7 @@ import (
 	"gregor/cmd/gregor/internal/client/admin"
 	"gregor/cmd/gregor/internal/command/quota"
 	"gregor/cmd/gregor/internal/term/terminal"
+	changes "gregor/internal/admin"
 )
 
 // quotaType returns the protocol's name for the kind, which is also the flag of gregor security quota.
@@ -56,9 +57,10 @@ func (c *call) alterClients(ctx context.Context, entities []entity, set, unset [
 	return err
 }
 
-// alterCredentials keeps the user's other mechanism, which gregor security user create would remove.
+// alterCredentials keeps the user's other mechanism, which gregor security user create would remove. Like Kafka's
+// tool, it does not compare passwords, so setting one ends no session.
 func (c *call) alterCredentials(ctx context.Context, user string, set, unset []string) error {
-	var upserts []kadm.UpsertSCRAM
+	var upserts []changes.Password
 	form := regexp.MustCompile(`^[^=]*=(?:iterations=(\d{1,9}),)?password=(.+)$`)
 	for _, setting := range set {
 		match := form.FindStringSubmatch(setting)
@@ -66,22 +68,15 @@ func (c *call) alterCredentials(ctx context.Context, user string, set, unset []s
 			return fmt.Errorf("%v must be [password=PASSWORD] or [iterations=N,password=PASSWORD]", mechanismOf(setting))
 		}
 		iterations, _ := strconv.Atoi(cmp.Or(match[1], "4096"))
-		upserts = append(upserts, kadm.UpsertSCRAM{
-			User: user, Mechanism: mechanismOf(setting), Iterations: int32(iterations), Password: match[2],
+		upserts = append(upserts, changes.Password{
+			User: user, Mechanism: int8(mechanismOf(setting)), Iterations: int32(iterations), Password: match[2],
 		})
 	}
-	for _, one := range upserts {
-		if r, err := kadm.AnyE(admin.SetPassword(ctx, c.Admin, one)); err != nil || r.Err != nil {
-			return admin.BrokerError(cmp.Or(err, r.Err), r.ErrMessage)
-		}
-	}
+	var deletions []changes.Credential
 	for _, key := range unset {
-		one := []kadm.DeleteSCRAM{{User: user, Mechanism: mechanismOf(key)}}
-		if r, err := kadm.AnyE(c.Admin.AlterUserSCRAMs(ctx, one, nil)); err != nil || r.Err != nil {
-			return admin.BrokerError(cmp.Or(err, r.Err), r.ErrMessage)
-		}
+		deletions = append(deletions, changes.Credential{Name: user, Mechanism: int8(mechanismOf(key))})
 	}
-	return nil
+	return changes.AlterUsers(ctx, c.Client, nil, upserts, deletions)
 }
 
 func (c *call) describeClients(ctx context.Context, entities []entity) error {

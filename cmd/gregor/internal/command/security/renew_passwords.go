@@ -11,11 +11,11 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kadm"
 
-	"gregor/cmd/gregor/internal/client/admin"
 	"gregor/cmd/gregor/internal/client/connect"
 	"gregor/cmd/gregor/internal/client/connect/clientconfig"
 	"gregor/cmd/gregor/internal/client/question"
 	"gregor/cmd/gregor/internal/term/terminal"
+	"gregor/internal/admin"
 )
 
 const requestTimeout = 30 * time.Second
@@ -117,7 +117,7 @@ func (r *renewal) editServers(peer passwordChange, admins []passwordChange) erro
 	})
 }
 
-// storePasswords logs in as the last user, whose own credential therefore changes last.
+// storePasswords logs in as the last user.
 func (r *renewal) storePasswords(ctx context.Context, all []passwordChange) error {
 	own := all[len(all)-1]
 	path := r.path(own.user + ".properties")
@@ -148,19 +148,13 @@ func storeWith(ctx context.Context, clientFile string, all []passwordChange) err
 			return err
 		}
 	}
+	var passwords []admin.Password
 	for _, c := range all {
 		for _, m := range []kadm.ScramMechanism{kadm.ScramSha256, kadm.ScramSha512} {
-			upsert := kadm.UpsertSCRAM{User: c.user, Mechanism: m, Password: c.next}
-			results, err := admin.SetPassword(ctx, kadm.NewClient(client), upsert)
-			if err != nil {
-				return options.Explain(err)
-			}
-			if result := results[c.user]; result.Err != nil {
-				return fmt.Errorf("user %s: %w", c.user, admin.BrokerError(result.Err, result.ErrMessage))
-			}
+			passwords = append(passwords, admin.Password{User: c.user, Password: c.next, Mechanism: int8(m)})
 		}
 	}
-	return nil
+	return options.Explain(admin.AlterUsers(ctx, client, question.Compare(client), passwords, nil))
 }
 
 func (r *renewal) finishChange(c passwordChange) error {

@@ -61,7 +61,7 @@ login. A broker without ZooKeeper must be stopped for that.`,
 // run returns a RunE function that calls do with the store that the flags name.
 func (s session) run(do func(context.Context, store, []string) error) func(*cobra.Command, []string) error {
 	online := question.Run(s.Session, func(ctx context.Context, args []string) error {
-		return do(ctx, cluster{s.Admin}, args)
+		return do(ctx, cluster{s.Session}, args)
 	})
 	return func(c *cobra.Command, args []string) error {
 		if !s.offline.Given() {
@@ -86,7 +86,8 @@ func addCommand(s session) *cobra.Command {
 		SuggestFor: []string{"set", "passwd"},
 		Short:      "Create a user, or change its password",
 		Long: `Adds a user. On a terminal it asks for the password; otherwise it reads one line from
-standard input. If the broker has an authorizer, grant access with gregor security acl create.`,
+standard input. If the broker has an authorizer, grant access with gregor security acl create.
+With --replace, the connections that logged in with another password are closed.`,
 		Example: `  gregor security user create alice -F admin.properties
   gregor security user create alice -F admin.properties --generate --replace
   gregor security user create alice -F admin.properties --generate --client-file alice.properties
@@ -265,8 +266,8 @@ func deleteCommand(s session) *cobra.Command {
 		Use:     "delete NAME...",
 		Aliases: []string{"rm"},
 		Short:   "Delete users",
-		Long: `Deletes the passwords of users. Their ACLs, quotas and delegation tokens stay, and so
-do their open connections until they have to log in again.`,
+		Long: `Deletes the passwords and the delegation tokens of users, and closes their
+connections. Their ACLs and quotas stay.`,
 		Example: "  gregor security user delete alice -F admin.properties",
 		Args:    usage.Args,
 	})
@@ -291,14 +292,7 @@ do their open connections until they have to log in again.`,
 			Plan: toDelete, Show: table(toDelete), Question: "Delete " + count + "?", Done: "Deleted " + count + ".",
 			Consequences: admin.Consequences(consequence.DeleteUser),
 			Warnings:     question.AccessWarnings(ctx, s.Session, protocol.AccessChange{RemoveUsers: names}),
-			Apply: func(ctx context.Context) error {
-				for _, a := range toDelete {
-					if err := users.delete(ctx, a.Name, a.Mechanisms); err != nil {
-						return err
-					}
-				}
-				return nil
-			},
+			Apply:        func(ctx context.Context) error { return users.delete(ctx, toDelete) },
 		})
 	})
 	return c

@@ -12,6 +12,8 @@ import (
 
 	"gregor/broker"
 	"gregor/cmd/gregor/internal/client/admin"
+	"gregor/cmd/gregor/internal/client/question"
+	changes "gregor/internal/admin"
 	"gregor/log/logdir"
 )
 
@@ -21,18 +23,18 @@ type store interface {
 	list(ctx context.Context, names ...string) (map[string][]string, error)
 	// set gives a user a password for the wanted mechanisms, and removes the others that it had.
 	set(ctx context.Context, name, password string, wanted, had []string) error
-	delete(ctx context.Context, name string, had []string) error
+	delete(ctx context.Context, users []account) error
 }
 
 func mechanisms() map[string]kadm.ScramMechanism {
 	return map[string]kadm.ScramMechanism{"SCRAM-SHA-256": kadm.ScramSha256, "SCRAM-SHA-512": kadm.ScramSha512}
 }
 
-// cluster changes one credential with each request, because Kafka rejects a request that names a user twice.
-type cluster struct{ admin *kadm.Client }
+// cluster is reached through a running broker.
+type cluster struct{ session *admin.Session }
 
 func (c cluster) list(ctx context.Context, names ...string) (map[string][]string, error) {
-	described, err := c.admin.DescribeUserSCRAMs(ctx, names...)
+	described, err := c.session.Admin.DescribeUserSCRAMs(ctx, names...)
 	if err != nil {
 		return nil, explainRequest(err, "describe")
 	}
@@ -50,39 +52,27 @@ func (c cluster) list(ctx context.Context, names ...string) (map[string][]string
 }
 
 func (c cluster) set(ctx context.Context, name, password string, wanted, had []string) error {
-	for i, mechanism := range wanted {
-		credential := kadm.UpsertSCRAM{User: name, Mechanism: mechanisms()[mechanism], Password: password}
-		err := alterError(admin.SetPassword(ctx, c.admin, credential))
-		if err != nil && i > 0 {
-			return fmt.Errorf("%w; only %s was set, so repeat the command with --replace", err, wanted[0])
-		}
-		if err != nil {
-			return err
-		}
+	var passwords []changes.Password
+	for _, mechanism := range wanted {
+		passwords = append(passwords, changes.Password{User: name, Password: password, Mechanism: int8(mechanisms()[mechanism])})
 	}
-	return c.delete(ctx, name, slices.DeleteFunc(slices.Clone(had), func(m string) bool { return slices.Contains(wanted, m) }))
+	unwanted := slices.DeleteFunc(slices.Clone(had), func(m string) bool { return slices.Contains(wanted, m) })
+	return c.alter(ctx, passwords, account{Name: name, Mechanisms: unwanted})
 }
 
-func (c cluster) delete(ctx context.Context, name string, had []string) error {
-	for _, mechanism := range had {
-		deletion := []kadm.DeleteSCRAM{{User: name, Mechanism: mechanisms()[mechanism]}}
-		if err := alterError(c.admin.AlterUserSCRAMs(ctx, deletion, nil)); err != nil {
-			return err
-		}
-	}
-	return nil
+func (c cluster) delete(ctx context.Context, users []account) error {
+	return c.alter(ctx, nil, users...)
 }
 
-func alterError(results kadm.AlteredUserSCRAMs, err error) error {
-	if err != nil {
-		return explainRequest(err, "alter")
-	}
-	for name, r := range results {
-		if r.Err != nil {
-			return fmt.Errorf("user %s: %w", name, admin.BrokerError(r.Err, r.ErrMessage))
+func (c cluster) alter(ctx context.Context, set []changes.Password, remove ...account) error {
+	var credentials []changes.Credential
+	for _, a := range remove {
+		for _, mechanism := range a.Mechanisms {
+			credentials = append(credentials, changes.Credential{Name: a.Name, Mechanism: int8(mechanisms()[mechanism])})
 		}
 	}
-	return nil
+	client := c.session.Client
+	return explainRequest(changes.AlterUsers(ctx, client, question.Compare(client), set, credentials), "alter")
 }
 
 func explainRequest(err error, operation string) error {
@@ -108,9 +98,13 @@ func (m metadata) set(ctx context.Context, name, password string, wanted, _ []st
 	return m.tools.SetUser(ctx, name, password, wanted...)
 }
 
-func (m metadata) delete(ctx context.Context, name string, _ []string) error {
-	_, err := m.tools.DeleteUser(ctx, name)
-	return err
+func (m metadata) delete(ctx context.Context, users []account) error {
+	for _, a := range users {
+		if _, err := m.tools.DeleteUser(ctx, a.Name); err != nil {
+			return err
+		}
+	}
+	return nil
 }
 
 // neverStarted reports whether an error of list says that there is no metadata yet.
