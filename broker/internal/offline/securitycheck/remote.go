@@ -40,7 +40,7 @@ func (c *checker) checkRemoteStore(ctx context.Context) {
 		err = store.ProbeUploads(ctx, rand.Text())
 	}
 	if err == nil && store.KeepsVersions(ctx) && !store.ExpiresVersions(ctx) {
-		c.warnf("%s keeps old versions and shows no rule that expires them, so deleted records stay readable and "+
+		c.warnf("%s keeps old versions and shows no rule that expires them all, so deleted records stay readable and "+
 			"billed; add a lifecycle rule for noncurrent versions, unless it has one that these credentials may not read",
 			location)
 	}

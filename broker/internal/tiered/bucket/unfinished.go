@@ -42,8 +42,12 @@ func (b *Bucket) ExpiresVersions(ctx context.Context) bool {
 	}
 	for _, rule := range lifecycle.Rules {
 		filter := rule.RuleFilter
-		covers := strings.HasPrefix(b.s3.prefix, rule.Prefix+filter.Prefix) && filter.And.IsEmpty() && filter.Tag.IsEmpty()
-		if covers && rule.Status == "Enabled" && !rule.NoncurrentVersionExpiration.IsDaysNull() {
+		bySize := filter.ObjectSizeGreaterThan > 0 || filter.ObjectSizeLessThan > 0
+		onlySome := bySize || !filter.And.IsEmpty() || !filter.Tag.IsEmpty()
+		covers := strings.HasPrefix(b.s3.prefix, rule.Prefix+filter.Prefix) && !onlySome
+		// A deleted object has a single old version, so a rule that keeps the newest ones keeps that for ever.
+		expiry := rule.NoncurrentVersionExpiration
+		if covers && rule.Status == "Enabled" && !expiry.IsDaysNull() && expiry.NewerNoncurrentVersions == 0 {
 			return true
 		}
 	}

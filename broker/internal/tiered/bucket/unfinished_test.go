@@ -136,16 +136,19 @@ func TestDiscardedFileFailsItsPutAndSparesLocks(t *testing.T) {
 }
 
 func TestOldVersionsAreNoticed(t *testing.T) {
-	const rule = "<LifecycleConfiguration><Rule><Status>Enabled</Status><Filter><Prefix>%s</Prefix></Filter>" +
-		"<NoncurrentVersionExpiration><NoncurrentDays>7</NoncurrentDays></NoncurrentVersionExpiration></Rule>" +
+	const rule = "<LifecycleConfiguration><Rule><Status>Enabled</Status><Filter><Prefix>%s</Prefix>%s</Filter>" +
+		"<NoncurrentVersionExpiration><NoncurrentDays>7</NoncurrentDays>%s</NoncurrentVersionExpiration></Rule>" +
 		"</LifecycleConfiguration>"
 	for _, c := range []struct {
 		versioning, rulePrefix, deleteMarker string
+		filter, expiry                       string
 		keeps, expires                       bool
 	}{
 		{},
 		{versioning: "Enabled", rulePrefix: "us/", keeps: true},
 		{versioning: "Suspended", rulePrefix: "eu/", keeps: true, expires: true},
+		{versioning: "Enabled", rulePrefix: "eu/", expiry: "<NewerNoncurrentVersions>3</NewerNoncurrentVersions>", keeps: true},
+		{versioning: "Enabled", rulePrefix: "eu/", filter: "<ObjectSizeGreaterThan>9</ObjectSizeGreaterThan>", keeps: true},
 		{deleteMarker: "true", keeps: true},
 	} {
 		b := open(t, serve(t, func(w http.ResponseWriter, r *http.Request) {
@@ -156,7 +159,7 @@ func TestOldVersionsAreNoticed(t *testing.T) {
 			case query.Has("versioning") && c.versioning != "":
 				fmt.Fprintf(w, "<VersioningConfiguration><Status>%s</Status></VersioningConfiguration>", c.versioning)
 			case query.Has("lifecycle") && c.rulePrefix != "":
-				fmt.Fprintf(w, rule, c.rulePrefix)
+				fmt.Fprintf(w, rule, c.rulePrefix, c.filter, c.expiry)
 			default:
 				fail(w, http.StatusForbidden, "AccessDenied")
 			}
