@@ -40,7 +40,7 @@ func intendedKey(name string) (key, listener string) {
 	switch { // a word too few or too many is too far for Nearest
 	case strings.HasPrefix(name, "authorizer.class"):
 		key = authorizerClass
-	case strings.HasPrefix(name, clientAuthKey):
+	case strings.HasPrefix(name, clientAuthKey), name == "client.auth" && listener != "": // as for a listener named SSL
 		key = clientAuthKey
 	}
 	if !slices.Contains(securityKeys(), key) {

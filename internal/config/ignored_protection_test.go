@@ -21,6 +21,7 @@ func TestIgnoredProtectionIsRefused(t *testing.T) {
 		tls + "listener.name.ssl.ssl.clientauth=required":                              "write listener.name.ssl.ssl.client.auth,",
 		tls + "listeners.name.ssl.ssl.client.auth=required":                            "write listener.name.ssl.ssl.client.auth,",
 		tls + "listener.name.external.ssl.client.auth=required":                        "write listener.name.ssl.ssl.client.auth,",
+		tls + "listener.name.ssl.client.auth=required":                                 "write listener.name.ssl.ssl.client.auth,",
 		tls + "gregor.ssl.crl.locaton=/a":                                              "write gregor.ssl.crl.location,",
 		"ssl.client.auth=required":                                                     "listeners is not set",
 		"allow.everyone.if.no.acl.found=false":                                         "there is no authorizer",

@@ -3,21 +3,24 @@ package config
 import (
 	"fmt"
 	"regexp"
+	"slices"
 	"strings"
 )
 
-// This file keeps a password out of messages when a slip in a file has separated it from its key.
+// This file deals with slips that separate a password from its key, or join two lines.
 
 // checkContinuation refuses a value that has swallowed a line with a secret, since any message about it would show
-// that. first is the index of the value's first line, and next that of the line after its last.
+// that, or a line with a security key, which would protect nothing. first is the index of the value's first line, and
+// next that of the line after its last.
 func checkContinuation(key string, lines []string, first, next int) error {
-	if IsSecret(key) {
-		return nil
-	}
 	for i := first + 1; i < next; i++ {
 		swallowed, _ := splitPair(trimLeft(lines[i]))
-		ofClient := strings.HasSuffix(swallowed, ".password") || strings.HasSuffix(swallowed, ".secret")
-		if IsSecret(swallowed) || ofClient {
+		isSecret := IsSecret(swallowed) || strings.HasSuffix(swallowed, ".password") || strings.HasSuffix(swallowed, ".secret")
+		protects := slices.ContainsFunc(securityKeys(), func(security string) bool {
+			ofListener := strings.HasPrefix(swallowed, listenerPrefix) && strings.HasSuffix(swallowed, "."+security)
+			return swallowed == security || ofListener
+		})
+		if (isSecret && !IsSecret(key)) || (protects && strings.Contains(lines[i], "=")) {
 			return fmt.Errorf("line %d ends in a backslash, which makes %s a part of the value of %s; remove the backslash",
 				i, swallowed, key)
 		}

@@ -27,6 +27,8 @@ func TestStrayPasswordsAreNotEchoed(t *testing.T) {
 		"num.partitions=3\\\nssl.keystore.password=hunter2\n":            "line 1 ends in a backslash",
 		"ssl.keystore.location=/a \\\r\n  ssl.key.password: hunter2\r\n": "makes ssl.key.password a part of the value",
 		"listeners=A://:1,\\\nB://:2\\\nsasl.password=hunter2":           "line 2 ends in a backslash",
+		"ssl.key.password=hunter2\\\nssl.client.auth=required":           "makes ssl.client.auth a part of the value",
+		"broker.rack=a\\\nlistener.name.a.ssl.client.auth=required":      "line 1 ends in a backslash",
 		"ssl.keystore.password=\nhunter2\n":                              "[text of line 2]: is not a key",
 		"ssl.keystore.password=\nhunter2.pass word\n":                    "[text of line 2]",
 		"hunter2==\nhunter2==\n":                                         "[text of line 2]: is given more than once",
