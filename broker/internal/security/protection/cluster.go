@@ -45,7 +45,7 @@ func (s State) next(brokers map[int32]Broker) State {
 // withOwn returns the shared state with the values of one broker, and with the listeners that not all brokers have. The
 // rest of the summary stays shared, so that a round of securing can be taken back until it has reached every node.
 func (s State) withOwn(own State, brokers map[int32]Broker) State {
-	s.Listeners, s.Values = maps.Clone(s.Listeners), maps.Clone(own.Values)
+	s.Listeners, s.Values, s.Overridden = maps.Clone(s.Listeners), maps.Clone(own.Values), own.Overridden
 	if own.Authorizer && !s.Authorizer {
 		delete(s.Values, authorizerKey)
 	}

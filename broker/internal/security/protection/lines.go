@@ -20,12 +20,11 @@ func lineOf(conf *config.Server, s config.Setting) config.Line {
 	return config.Line{Kind: config.DerivedLine}
 }
 
-// lineDigests returns the value of State.Lines. A line that is in effect counts with the value that config providers
-// have given it, so that another value in a provider's file is a new line. Nobody has resolved an overridden one.
+// lineDigests returns State.Lines and State.Overridden. A line that is in effect counts with the value that config
+// providers have given it, so that another value in a provider's file is a new line. Nobody has resolved an overridden one.
 //
-// A secret is known only by its place, so this is the one moment at which two of them can be compared. A line with the
-// secret that is in effect is not overridden, and is left out. It can then take over from the other line.
-func lineDigests(conf *config.Server) (digests []string) {
+// A line with the secret that is in effect is not overridden, and is left out. It can then take over from the other line.
+func lineDigests(conf *config.Server) (digests, overridden []string) {
 	inEffect := map[string]config.Line{}
 	for _, line := range conf.Lines {
 		if !bearsOnAccess(conf, line.Key) {
@@ -37,13 +36,29 @@ func lineDigests(conf *config.Server) (digests []string) {
 		case !isOverridden:
 			inEffect[line.Key] = line
 			line.Value = resolved
-		case config.IsSecret(line.Key) && (line.Value == strongest.Value || line.Value == resolved):
-			continue
+			digests = append(digests, lineDigest(line))
+		case !config.IsSecret(line.Key):
+			digests = append(digests, lineDigest(line))
+		case line.Value != strongest.Value && line.Value != resolved:
+			overridden = append(overridden, overriddenDigest(line))
 		}
-		digests = append(digests, lineDigest(line))
 	}
+	digests = append(digests, overridden...)
 	slices.Sort(digests)
-	return slices.Compact(digests)
+	return slices.Compact(digests), overridden
+}
+
+// overriddenDigest recognizes an overridden secret when it takes effect again. It depends on only 16 bits of a hash of
+// the secret, which cannot confirm a guess.
+func overriddenDigest(line config.Line) string {
+	return digest(string(line.Kind), line.Key, digest(line.Key, line.Value)[:4])
+}
+
+// revives reports whether a setting is a secret that was overridden, and is no longer. Writing it again is a decision.
+func (s State) revives(conf *config.Server, given config.Setting) bool {
+	line := lineOf(conf, given)
+	i := slices.Index(conf.Lines, line)
+	return slices.Contains(s.Overridden, overriddenDigest(line)) && !slices.Contains(conf.Lines[i+1:], line)
 }
 
 // bearsOnAccess takes a key with or without the prefix of a listener.
@@ -55,7 +70,9 @@ func bearsOnAccess(conf *config.Server, name string) bool {
 }
 
 // had reports whether a line was there while the data was secured.
-func (s State) had(line config.Line) bool { return slices.Contains(s.Lines, lineDigest(line)) }
+func (s State) had(line config.Line) bool {
+	return slices.Contains(s.Lines, lineDigest(line)) || slices.Contains(s.Lines, overriddenDigest(line))
+}
 
 func lineDigest(line config.Line) string {
 	return digest(string(line.Kind), line.Key, valueDigest(line, line.Value))

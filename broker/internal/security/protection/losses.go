@@ -33,7 +33,7 @@ func (s State) losses(conf *config.Server) (all []loss) {
 			before, known = config.ReachOff, s.protocolLosses(conf, now, r.listener) == nil
 			r.source = s.sourceOfListener(conf, r.listener, r.source)
 		}
-		if !known || !r.key.Weakens(r.value, before) {
+		if !known || (!r.key.Weakens(r.value, before) && !s.revives(conf, r.source)) {
 			continue
 		}
 		l := loss{reading: r, protection: r.key.Protection, before: before}

@@ -24,6 +24,9 @@ type State struct {
 	Values map[string]string `json:"values,omitempty"`
 	// Lines has the sorted digests of the lines that bear on access, including those that were overridden.
 	Lines []string `json:"lines,omitempty"`
+	// Overridden has the digests of those lines that are overridden secrets. It belongs to one node, because the others
+	// may still use such a secret.
+	Overridden []string `json:"overridden,omitempty"`
 	// Nodes has a state for each node of a cluster that differs from the others: it has given up something that they
 	// still have, or it has something of its own, such as the only console.
 	Nodes map[int32]State `json:"nodes,omitempty"`
@@ -52,7 +55,7 @@ func Of(conf *config.Server) State {
 			s.Values[r.name()] = r.value
 		}
 	}
-	s.Lines = lineDigests(conf)
+	s.Lines, s.Overridden = lineDigests(conf)
 	return s
 }
 
@@ -132,7 +135,7 @@ func (s State) With(other State) State {
 	s.Authorizer = s.Authorizer || other.Authorizer
 	s.Deny = s.Deny || other.Deny
 	if !s.some(Listener.protects) && other.some(Listener.protects) {
-		s.Listeners, s.Values, s.Lines = other.Listeners, other.Values, other.Lines
+		s.Listeners, s.Values, s.Lines, s.Overridden = other.Listeners, other.Values, other.Lines, other.Overridden
 	}
 	return s
 }

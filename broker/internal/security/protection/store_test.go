@@ -5,6 +5,7 @@ import (
 	"log/slog"
 	"maps"
 	"path/filepath"
+	"strconv"
 	"strings"
 	"testing"
 
@@ -85,12 +86,32 @@ func TestValuesDoNotOutlastARunOfRelease07(t *testing.T) {
 	}
 }
 
-func TestStateTellsNothingOfSecrets(t *testing.T) {
-	const text = "listeners=SASL_SSL://:1\nsasl.enabled.mechanisms=PLAIN,OAUTHBEARER\n" + users + "variable|" + newUsers +
+func TestStateTellsNothingOfSecretsInUse(t *testing.T) {
+	const text = "listeners=SASL_SSL://:1\nsasl.enabled.mechanisms=PLAIN,OAUTHBEARER\n" + newUsers + "variable|" + users +
 		keysURL + "https://user:hunter2@a/keys?token=hunter2\n" +
 		"ssl.keystore.password=hunter2\ndelegation.token.secret.key=hunter2\n"
 	first, second := stored(t, text), stored(t, strings.ReplaceAll(text, "hunter2", "other"))
 	if !first.equal(second) {
 		t.Errorf("the state depends on a secret:\n%s\n%s", first.Encode(), second.Encode())
+	}
+}
+
+func TestStateCannotConfirmAnOverriddenSecret(t *testing.T) {
+	const guesses = 1 << 17
+	digests := map[string]bool{}
+	for i := range guesses {
+		digests[overriddenDigest(config.Line{Key: "sasl.jaas.config", Value: strconv.Itoa(i)})] = true
+	}
+	if len(digests) > guesses/2 {
+		t.Errorf("%d secrets have %d digests", guesses, len(digests))
+	}
+}
+
+func TestSecretThatOneNodeHasOverriddenServesTheOthers(t *testing.T) {
+	ahead, behind := Of(settings(t, plain+users+newUsers)), Of(settings(t, plain+users))
+	remembered := behind.next(map[int32]Broker{1: {ahead, true}, 2: {behind, true}})
+	must(t, remembered.For(2).Check(settings(t, plain+users)))
+	if remembered.For(1).Check(settings(t, plain+users)) == nil {
+		t.Error("the node that has lost its new line starts")
 	}
 }
