@@ -39,6 +39,8 @@ func serverKeys() []key {
 			doc:    "HOST:PORT that serves /metrics and the health checks below /health. Off unless set. Port 0 picks a free port."},
 		{name: "gregor.metrics.max.series", typ: Int, def: "200000", rule: atLeast(0), access: Unrelated(),
 			doc: "Most series about groups, topics, partitions and pushed client metrics in one scrape."},
+		{name: hideMetricNames, typ: Boolean, def: "false", access: Unrelated(),
+			doc: "While a listener has TLS or SASL, or there is an authorizer, the metrics listener names no topic or group."},
 	}
 }
 

@@ -133,6 +133,7 @@ func NewServer(layers ...Layer) (*Server, Report, error) {
 	b.unreplicatedInternalTopics()
 	b.authorization()
 	b.http()
+	b.metricNames()
 	b.consoleBasePath()
 	b.devMode()
 	b.temporaryData()

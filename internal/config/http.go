@@ -15,6 +15,8 @@ const (
 	httpHosts     = "gregor.http.allowed.hosts"
 	httpAnonymous = "gregor.http.allow.anonymous"
 	httpProxy     = "gregor.http.behind.tls.proxy"
+	// hideMetricNames is for a platform whose probes need the metrics listener, which has no login.
+	hideMetricNames = "gregor.metrics.hide.names"
 	// httpName is the NAME in listener.name.NAME.ssl.* for gregor.http.listener.
 	httpName = "HTTP"
 )
@@ -87,6 +89,15 @@ func (httpAddress) problem(v any) (string, string) {
 }
 
 func (httpAddress) allowed() string { return "PORT, HOST:PORT, https://HOST:PORT, or nothing" }
+
+// metricNames needs the listeners and the authorizer. Every series with a name counts against the limit.
+func (b *builder) metricNames() {
+	s := b.server
+	protected := func(l Listener) bool { return !s.isPlaintext(l.Name) }
+	if s.boolean(hideMetricNames) && (s.Authorization.Enabled || slices.ContainsFunc(s.Listeners, protected)) {
+		s.MetricsMaxSeries = 0
+	}
+}
 
 // http needs the listeners and the authorizer.
 func (b *builder) http() {

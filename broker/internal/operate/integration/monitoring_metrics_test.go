@@ -180,6 +180,23 @@ func TestSeriesLimit(t *testing.T) {
 	}
 }
 
+func TestSecuredBrokerHidesNames(t *testing.T) {
+	brokertest.Run(t, func(t testing.TB) {
+		hide := []string{"gregor.metrics.hide.names", "true"}
+		open, _ := startBusy(t, broker.Config{}, hide...)
+		if !strings.Contains(open.Scrape(), `topic="a"`) {
+			t.Error("a broker that is open to everyone hides its topics")
+		}
+		b, _ := startBusy(t, broker.Config{}, append(hide,
+			"authorizer.class.name", "kafka.security.authorizer.AclAuthorizer", "super.users", "User:ANONYMOUS")...)
+		raise(b).Set([]problem.Problem{{Kind: problem.GroupStuck, Subject: problem.Group("g")}})
+		text := b.Scrape()
+		if strings.Contains(text, `topic="`) || strings.Contains(text, `group="`) || !strings.Contains(text, "gregor_problem{") {
+			t.Errorf("got\n%s", text)
+		}
+	})
+}
+
 func TestDocsMatchMetrics(t *testing.T) {
 	brokertest.Run(t, func(t testing.TB) {
 		b, c := startBusy(t, broker.Config{})

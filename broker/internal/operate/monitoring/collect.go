@@ -61,7 +61,7 @@ func (s *Server) collectBroker(ctx context.Context, p *page, src *Sources) {
 	followers := readReplicaLags(topics)
 	writeMaxReplicaLag(p, followers)
 
-	// The rest counts against the series limit, so what comes last is dropped first.
+	// Each series with the name of a topic or group counts against the limit, so what comes last is dropped first.
 	groups := readGroups(ctx, src, s.lag)
 	groups.writeSummaries(p)
 	writeDeadLetters(p, src.DeadLetters())
@@ -78,7 +78,7 @@ func (s *Server) collectBroker(ctx context.Context, p *page, src *Sources) {
 
 func (s *Server) reportLimit(p *page) {
 	p.gauge("gregor_metrics_dropped_series", "Series omitted because of gregor.metrics.max.series.").set(p.dropped)
-	if p.dropped > 0 && !s.overLimit {
+	if p.dropped > 0 && !s.overLimit && s.servesNames() {
 		s.config.Logger.Warn("metrics are incomplete: there are too many series; raise gregor.metrics.max.series",
 			"limit", s.config.MaxSeries, "needed", int64(s.config.MaxSeries-p.room)+p.dropped)
 	}

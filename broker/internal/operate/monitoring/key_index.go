@@ -7,7 +7,7 @@ func writeKeyIndexes(p *page, src *Sources) {
 		set(src.SearchedBytes())
 	stats := src.KeyIndexes()
 	var topics []labeled[keyindex.TopicStats]
-	for _, s := range stats.Topics {
+	for _, s := range admit(p, stats.Topics, 2) {
 		topics = append(topics, labeled[keyindex.TopicStats]{labels("topic", s.Topic), s})
 	}
 	addEach(p.gauge("gregor_key_index_bytes", "Size of a topic's key indexes."),

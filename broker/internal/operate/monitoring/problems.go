@@ -20,7 +20,7 @@ func writeProblems(p *page, problems problem.List) {
 		gauge.add(kind, counts[kind])
 	}
 	gauge = p.gauge("gregor_group_problem", "The part of gregor_problem that concerns one group.")
-	for _, group := range slices.Sorted(maps.Keys(ofGroups)) {
+	for _, group := range admit(p, slices.Sorted(maps.Keys(ofGroups)), 1) {
 		gauge.add(group, ofGroups[group])
 	}
 	p.gauge("gregor_cut_off", "Whether this broker is cut off from its cluster and sends clients away.").

@@ -103,8 +103,11 @@ func standingOf(self int32, l *replica.Leadership, failed, lost bool) standing {
 	return withoutLeader
 }
 
-func (s standing) describe(first logdir.TopicPartition, n int) string {
-	which := fmt.Sprintf("(partitions: %d, first: %s)", n, first)
+func (s standing) describe(first logdir.TopicPartition, n int, named bool) string {
+	which := fmt.Sprintf("(partitions: %d)", n)
+	if named {
+		which = fmt.Sprintf("(partitions: %d, first: %s)", n, first)
+	}
 	switch s {
 	case offline:
 		return "replicas are offline " + which + "; this broker's log has the cause, and gregor repair any choices"
@@ -126,7 +129,7 @@ func (s standing) describe(first logdir.TopicPartition, n int) string {
 }
 
 // check returns why the replicas are not in sync, or else warnings of those that pass without being in sync.
-func (r *Replicas) check(ctx context.Context, sources *Sources) (reason string, warnings []string) {
+func (r *Replicas) check(ctx context.Context, sources *Sources, named bool) (reason string, warnings []string) {
 	if r == nil {
 		return "", nil
 	}
@@ -171,9 +174,9 @@ func (r *Replicas) check(ctx context.Context, sources *Sources) (reason string, 
 		switch {
 		case count[s] == 0:
 		case s < withoutLeader:
-			return s.describe(first[s], count[s]), nil
+			return s.describe(first[s], count[s], named), nil
 		default:
-			warnings = append(warnings, s.describe(first[s], count[s]))
+			warnings = append(warnings, s.describe(first[s], count[s], named))
 		}
 	}
 	return "", warnings

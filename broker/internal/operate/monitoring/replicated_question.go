@@ -24,7 +24,7 @@ func AnswerReplicated(r *relay.Registry, sources *Sources) {
 			}
 			reason := own.notReady()
 			if reason == "" {
-				reason, _ = sources.Replicas.check(ctx, sources)
+				reason, _ = sources.Replicas.check(ctx, sources, true)
 			}
 			if reason != "" {
 				verdict.Reasons = []string{reason}

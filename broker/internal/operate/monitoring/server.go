@@ -188,6 +188,9 @@ func (s *Server) Listen(ctx context.Context, n network.Network) error {
 	return nil
 }
 
+// servesNames reports whether the listener may name topics and groups. A limit of 0 leaves only the broker's own figures.
+func (s *Server) servesNames() bool { return s.config.MaxSeries > 0 }
+
 // Addr returns the address of the listener as host:port.
 func (s *Server) Addr() string { return s.addr }
 
@@ -271,6 +274,9 @@ func (s *Server) serveReady(w http.ResponseWriter, _ *http.Request) {
 	}
 	fmt.Fprintln(w, "ready")
 	for _, p := range problem.Join(sources.Problems()) {
+		if !s.servesNames() {
+			p = p.Redacted("gregor health has the details")
+		}
 		fmt.Fprintln(w, p.Label()+":", p)
 	}
 }
@@ -280,7 +286,7 @@ func (s *Server) serveReplicated(w http.ResponseWriter, r *http.Request) {
 	if sources == nil {
 		return
 	}
-	reason, warnings := sources.Replicas.check(r.Context(), sources)
+	reason, warnings := sources.Replicas.check(r.Context(), sources, s.servesNames())
 	if reason != "" {
 		http.Error(w, reason, http.StatusServiceUnavailable)
 		return

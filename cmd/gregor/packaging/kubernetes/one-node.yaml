@@ -36,6 +36,7 @@ data:
     listener.security.protocol.map=CLIENT:PLAINTEXT,INTERNAL:PLAINTEXT
     inter.broker.listener.name=INTERNAL
     gregor.metrics.listener=:9404
+    gregor.metrics.hide.names=true
 ---
 # Source: gregor/templates/service-bootstrap.yaml
 # Unlike the headless Service, this one leads only to pods that are ready.
@@ -120,6 +121,7 @@ spec:
           listener.security.protocol.map=CLIENT:PLAINTEXT,INTERNAL:PLAINTEXT
           inter.broker.listener.name=INTERNAL
           gregor.metrics.listener=:9404
+          gregor.metrics.hide.names=true
         gregor/start.sh: |
           # Starts the broker of a pod, with the arguments as further flags.
           set -eu

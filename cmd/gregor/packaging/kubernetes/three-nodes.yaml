@@ -36,6 +36,7 @@ data:
     listener.security.protocol.map=CLIENT:PLAINTEXT,INTERNAL:PLAINTEXT
     inter.broker.listener.name=INTERNAL
     gregor.metrics.listener=:9404
+    gregor.metrics.hide.names=true
     gregor.cluster=\
       gregor-0.gregor.${env:POD_NAMESPACE}.svc.cluster.local:9093,\
       gregor-1.gregor.${env:POD_NAMESPACE}.svc.cluster.local:9093,\
@@ -51,6 +52,7 @@ data:
     listener.security.protocol.map=CLIENT:PLAINTEXT,INTERNAL:PLAINTEXT
     inter.broker.listener.name=INTERNAL
     gregor.metrics.listener=:9404
+    gregor.metrics.hide.names=true
     gregor.cluster=\
       gregor-0.gregor.${env:POD_NAMESPACE}.svc.cluster.local:9093,\
       gregor-1.gregor.${env:POD_NAMESPACE}.svc.cluster.local:9093,\
@@ -66,6 +68,7 @@ data:
     listener.security.protocol.map=CLIENT:PLAINTEXT,INTERNAL:PLAINTEXT
     inter.broker.listener.name=INTERNAL
     gregor.metrics.listener=:9404
+    gregor.metrics.hide.names=true
     gregor.cluster=\
       gregor-0.gregor.${env:POD_NAMESPACE}.svc.cluster.local:9093,\
       gregor-1.gregor.${env:POD_NAMESPACE}.svc.cluster.local:9093,\
@@ -154,6 +157,7 @@ spec:
           listener.security.protocol.map=CLIENT:PLAINTEXT,INTERNAL:PLAINTEXT
           inter.broker.listener.name=INTERNAL
           gregor.metrics.listener=:9404
+          gregor.metrics.hide.names=true
         gregor/start.sh: |
           # Starts the broker of a pod, with the arguments as further flags.
           set -eu

@@ -91,6 +91,7 @@ rack:
   readNodes: false
 
 # For the Prometheus Operator, whose CRDs these need. labels are those by which your Prometheus selects them.
+# A secured cluster serves metrics of topics and groups only with one of them, or with gregor.metrics.hide.names: false.
 serviceMonitor:
   enabled: false
   labels: {}

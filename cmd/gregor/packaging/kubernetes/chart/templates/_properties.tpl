@@ -32,6 +32,11 @@ advertised.listeners={{ join "," $advertised }}
 listener.security.protocol.map={{ join "," $protocols }}
 inter.broker.listener.name=INTERNAL
 gregor.metrics.listener=:9404
+{{- /* The probes need this port, which has no login. */}}
+{{- $monitored := or (.Values.serviceMonitor).enabled (.Values.prometheusRule).enabled }}
+{{- if not (or $monitored (hasKey (.Values.config | default dict) "gregor.metrics.hide.names")) }}
+gregor.metrics.hide.names=true
+{{- end }}
 {{- if and .Values.storage.ephemeral (not (hasKey (.Values.config | default dict) "gregor.disk.capacity.bytes")) }}
 gregor.disk.capacity.bytes={{ include "gregor.bytes" .Values.storage.size }}
 {{- end }}
