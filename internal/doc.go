@@ -20,6 +20,7 @@
 //	admin/acls             expands a short description of access into ACLs
 //	admin/consequence      says which changes are dangerous
 //	admin/declared         brings a cluster to the state in a YAML file
+//	admin/holdings         finds and removes the ACLs and quotas of users
 //	admin/queues           sets up a job queue, and replays its dead letters
 //	admin/inventory        the kinds of state that an application has, and what each way of moving it carries
 //

@@ -22,6 +22,8 @@ type Connection struct {
 	LoggingIn bool
 	// User is what Session.User returned after the first login.
 	User string
+	// FromBroker is ConnInfo.FromBroker.
+	FromBroker bool
 
 	// LastRequest is when the latest request arrived, and LastKey is its API key. Both are zero before the first.
 	LastRequest time.Time
@@ -41,6 +43,7 @@ func (s *Server) Connections() []Connection {
 	list := make([]Connection, len(conns))
 	for i, c := range conns {
 		list[i] = c.usage.snapshot()
+		list[i].FromBroker = c.fromBroker.Load()
 	}
 	return list
 }

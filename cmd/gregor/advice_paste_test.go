@@ -100,6 +100,7 @@ func exampleOf(call *ast.CallExpr) advice.Line {
 			"topic alter":         {advice.Operand("-a"), "-c", "retention.ms=1"},
 			"topic replicas":      {3, advice.Operand("a"), advice.Operand("-b")},
 			"security acl create": {"--user", "it's", "--operation", "read", "--topic", "a"},
+			"security acl delete": {"--user", "a", "--operation", "all", "--topic", "a", "--prefix", "--deny"},
 		}[command]...)
 	}
 	var args []any

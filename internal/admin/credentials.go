@@ -87,6 +87,18 @@ func AlterUsers(ctx context.Context, to kmsg.Requestor, compare CompareCredentia
 	return err
 }
 
+// NewCredentials returns passwords in the form in which a broker judges them. One that cannot be set is not judged.
+func NewCredentials(passwords []Password) (all []protocol.NewCredential) {
+	for _, p := range passwords {
+		u, _ := p.upsertion(scramsalt.New())
+		all = append(all, protocol.NewCredential{
+			Credential: protocol.Credential{User: u.Name, Mechanism: u.Mechanism, SaltedPassword: u.SaltedPassword},
+			Salt:       u.Salt, Iterations: u.Iterations,
+		})
+	}
+	return all
+}
+
 func (p Password) upsertion(salt []byte) (u kmsg.AlterUserSCRAMCredentialsRequestUpsertion, err error) {
 	u.Name, u.Mechanism, u.Iterations, u.Salt = p.User, p.Mechanism, cmp.Or(p.Iterations, minIterations), salt
 	switch {

@@ -50,6 +50,39 @@ func Create(ctx context.Context, to kmsg.Requestor, rules []Rule) error {
 	return nil
 }
 
+// Delete deletes exactly these rules, and none that were added since they were listed.
+func Delete(ctx context.Context, to kmsg.Requestor, rules []Rule) error {
+	for chunk := range slices.Chunk(rules, PerRequest) {
+		req := kmsg.NewPtrDeleteACLsRequest()
+		for _, r := range chunk {
+			req.Filters = append(req.Filters, kmsg.DeleteACLsRequestFilter{
+				ResourceType: r.Type, ResourceName: &r.Name, ResourcePatternType: r.Pattern,
+				Principal: &r.Principal, Host: &r.Host, Operation: kmsg.ACLOperation(r.Operation), PermissionType: r.Permission,
+			})
+		}
+		resp, err := req.RequestWith(ctx, to)
+		if err != nil {
+			return err
+		}
+		for _, result := range resp.Results {
+			err = cmp.Or(err, ResponseError(result.ErrorCode, result.ErrorMessage))
+			for _, match := range result.MatchingACLs {
+				err = cmp.Or(err, ResponseError(match.ErrorCode, match.ErrorMessage))
+			}
+		}
+		if err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// All returns every rule, sorted.
+func All(ctx context.Context, to kmsg.Requestor) ([]Rule, error) {
+	all, _ := new(Selection).Filters(kmsg.ACLResourcePatternTypeAny) // an empty selection is valid
+	return Describe(ctx, to, all)
+}
+
 // Describe returns the rules that match any of the filters, sorted.
 func Describe(ctx context.Context, to kmsg.Requestor, filters []Rule) ([]Rule, error) {
 	rules := []Rule{}

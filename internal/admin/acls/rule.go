@@ -63,6 +63,34 @@ type Rule struct {
 	Permission kmsg.ACLPermissionType `json:"permission"`
 }
 
+// Allows is false for a denial.
+func (r Rule) Allows() bool { return r.Permission == kmsg.ACLPermissionTypeAllow }
+
+// Describe leaves out the principal.
+func (r Rule) Describe() string {
+	return fmt.Sprintf("%v %v on %v %v %s from %s", r.Permission, r.Operation, r.Pattern, r.Type, r.Name, r.Host)
+}
+
+// Flags returns the arguments of gregor security acl create and delete for exactly this rule.
+func (r Rule) Flags() []any {
+	flags := []any{
+		"--user", strings.TrimPrefix(r.Principal, "User:"), "--operation", r.Operation.Word(), "--" + FlagOf(r.Type).Name,
+	}
+	if r.Type != kmsg.ACLResourceTypeCluster {
+		flags = append(flags, r.Name)
+	}
+	if r.Pattern == kmsg.ACLResourcePatternTypePrefixed {
+		flags = append(flags, "--prefix")
+	}
+	if r.Host != "" && r.Host != "*" {
+		flags = append(flags, "--host", r.Host)
+	}
+	if r.Permission == kmsg.ACLPermissionTypeDeny {
+		flags = append(flags, "--deny")
+	}
+	return flags
+}
+
 // DescribeRequest asks for the ACLs that match r as a filter.
 func (r Rule) DescribeRequest() *kmsg.DescribeACLsRequest {
 	orNull := func(text string) *string {

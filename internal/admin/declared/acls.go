@@ -3,24 +3,43 @@ package declared
 import (
 	"cmp"
 	"context"
-	"fmt"
+	"errors"
 	"slices"
-
-	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"gregor/internal/admin"
 	"gregor/internal/admin/acls"
 )
 
 func (p *Plan) planACLs(ctx context.Context) error {
-	if len(p.state.acls) == 0 {
+	var first place
+	switch {
+	case len(p.state.acls) > 0:
+		first = p.state.acls[0].place
+	case len(p.state.users) > 0:
+		first = p.state.users[0].place
+	default:
 		return nil
 	}
-	first := p.state.acls[0]
-	existing, err := listACLs(ctx, p.target.Cluster)
+	to := admin.To(p.target.Cluster, admin.AnyBroker)
+	existing, err := acls.All(ctx, to)
+	if errors.Is(err, acls.ErrNoAuthorizer) && len(p.state.acls) == 0 {
+		return nil
+	}
 	if err != nil {
 		return first.wrap(err)
 	}
+	p.planNewACLs(existing)
+	p.planUndeclaredACLs(existing)
+	p.steps = append(p.steps, func(ctx context.Context) error {
+		if err := acls.Create(ctx, to, p.NewACLs); err != nil {
+			return first.wrap(err)
+		}
+		return first.wrap(p.Pruned.Apply(ctx, to))
+	})
+	return nil
+}
+
+func (p *Plan) planNewACLs(existing []acls.Rule) {
 	present := make(map[acls.Rule]bool, len(existing))
 	for _, rule := range existing {
 		present[rule] = true
@@ -30,7 +49,7 @@ func (p *Plan) planACLs(ctx context.Context) error {
 			continue
 		}
 		present[a.Rule] = true
-		if a.allows() && p.state.given[a.grant()] {
+		if a.Allows() && p.state.given[a.grant()] {
 			p.withhold(a.place, a.change())
 			continue
 		}
@@ -39,19 +58,42 @@ func (p *Plan) planACLs(ctx context.Context) error {
 	}
 	// Denials go first, so that no run that is cut short allows more than the file does.
 	slices.SortStableFunc(p.NewACLs, func(a, b acls.Rule) int { return cmp.Compare(a.Permission, b.Permission) })
-	p.steps = append(p.steps, func(ctx context.Context) error {
-		return first.wrap(acls.Create(ctx, admin.To(p.target.Cluster, admin.AnyBroker), p.NewACLs))
+}
+
+// planUndeclaredACLs deals with the rights of declared users that the state lacks. A denial is no right.
+func (p *Plan) planUndeclaredACLs(existing []acls.Rule) {
+	users := map[string]place{}
+	for _, u := range p.state.users {
+		users["User:"+u.name] = u.place
+	}
+	delete(users, "User:*") // it means everyone, even if a user has that name
+	declared := map[acls.Rule]bool{}
+	for _, a := range p.state.acls {
+		declared[a.Rule] = true
+	}
+	undeclared := acls.PlanRemoval(slices.Concat(existing, p.NewACLs), p.target.DeniesByDefault, func(r acls.Rule) bool {
+		_, ofUser := users[r.Principal]
+		return ofUser && r.Allows() && !declared[r]
 	})
-	return nil
+	if !p.target.Prune {
+		for _, r := range undeclared.Rules {
+			at := users[r.Principal]
+			p.Drift = append(p.Drift,
+				Drift{Kind: "acl", Name: r.Principal, Cluster: r.Describe(), Reason: "undeclared", Place: string(at)})
+			p.warnf(at, "%s has the ACL %s, which the file lacks; add it, or remove it with gregor apply --prune",
+				r.Principal, r.Describe())
+		}
+		return
+	}
+	p.Pruned = undeclared
+	causes := map[acls.Resource]place{}
+	for _, r := range undeclared.Rules {
+		causes[r.Resource] = users[r.Principal]
+		p.add(users[r.Principal], Change{Kind: "acl", Name: r.Principal, Old: r.Describe(), Removes: true})
+	}
+	for _, r := range undeclared.Placeholders {
+		p.add(causes[r.Resource], acl{Rule: r}.change())
+	}
 }
 
-func (a acl) change() Change { return Change{Kind: "acl", Name: a.Principal, New: describeACL(a.Rule)} }
-
-func listACLs(ctx context.Context, c admin.Cluster) ([]acls.Rule, error) {
-	all, _ := new(acls.Selection).Filters(kmsg.ACLResourcePatternTypeAny) // an empty selection is valid
-	return acls.Describe(ctx, admin.To(c, admin.AnyBroker), all)
-}
-
-func describeACL(r acls.Rule) string {
-	return fmt.Sprintf("%v %v on %v %v %s from %s", r.Permission, r.Operation, r.Pattern, r.Type, r.Name, r.Host)
-}
+func (a acl) change() Change { return Change{Kind: "acl", Name: a.Principal, New: a.Describe()} }

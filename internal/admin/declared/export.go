@@ -198,7 +198,7 @@ func (e *exporter) readUsers(ctx context.Context) error {
 }
 
 func (e *exporter) readACLs(ctx context.Context) error {
-	rules, err := listACLs(ctx, e.Cluster)
+	rules, err := acls.All(ctx, admin.To(e.Cluster, admin.AnyBroker))
 	if errors.Is(err, acls.ErrNoAuthorizer) {
 		return nil
 	}
@@ -207,7 +207,7 @@ func (e *exporter) readACLs(ctx context.Context) error {
 	operations := map[acls.Rule][]string{}
 	for _, r := range rules {
 		if !strings.HasPrefix(r.Principal, "User:") || !r.HostCanMatch() || r.CheckUseful() != nil {
-			e.warnf("left out an ACL that a file cannot declare: %s %s", r.Principal, describeACL(r))
+			e.warnf("left out an ACL that a file cannot declare: %s %s", r.Principal, r.Describe())
 			continue
 		}
 		word := r.Operation.Word()

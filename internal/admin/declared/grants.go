@@ -2,8 +2,6 @@ package declared
 
 import (
 	"fmt"
-
-	"github.com/twmb/franz-go/pkg/kmsg"
 )
 
 // Grant is the access that one entry gives to a principal: either a password, or an ACL that allows something.
@@ -19,8 +17,6 @@ func (a acl) grant() Grant {
 	return Grant{Principal: a.Principal, ACL: fmt.Sprintf("%d %d %d %+q %+q", a.Operation, a.Type, a.Pattern, a.Name, a.Host)}
 }
 
-func (a acl) allows() bool { return a.Permission == kmsg.ACLPermissionTypeAllow }
-
 // Grants returns the access that s gives.
 func (s *State) Grants() (grants []Grant) {
 	for _, u := range s.users {
@@ -29,7 +25,7 @@ func (s *State) Grants() (grants []Grant) {
 		}
 	}
 	for _, a := range s.acls {
-		if a.allows() {
+		if a.Allows() {
 			grants = append(grants, a.grant())
 		}
 	}

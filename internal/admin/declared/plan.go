@@ -13,6 +13,7 @@ import (
 	"gregor/internal/admin"
 	"gregor/internal/admin/acls"
 	"gregor/internal/limits/backoff"
+	"gregor/internal/protocol"
 	"gregor/internal/schema/schemaclient"
 )
 
@@ -22,6 +23,10 @@ type Target struct {
 	// Registry is called only if there are schemas.
 	Registry func(context.Context) (schemaclient.Client, error)
 	Compare  admin.CompareCredentials
+	// Prune takes from the declared users the rights that the state lacks. Without it, they are Drift.
+	Prune bool
+	// DeniesByDefault is that of protocol.AccessVerdict. Only Prune needs it.
+	DeniesByDefault bool
 }
 
 // Change is one line of a plan. Without a Key, it creates something, and New describes that.
@@ -31,6 +36,8 @@ type Change struct {
 	Key  string `json:"key,omitempty"`
 	Old  string `json:"old,omitempty"`
 	New  string `json:"new"`
+	// Removes means that it removes what Old describes.
+	Removes bool `json:"removes,omitempty"`
 	// DeletesRecords means that the change is made only with consent.
 	DeletesRecords bool   `json:"deletes_records,omitempty"`
 	Harm           Harm   `json:"harm,omitempty"`
@@ -41,7 +48,7 @@ type Change struct {
 // Details describes the change without its subject.
 func (c Change) Details() string {
 	if c.Key == "" {
-		return c.New
+		return cmp.Or(c.New, c.Old)
 	}
 	return fmt.Sprintf("%s: %s -> %s", c.Key, cmp.Or(c.Old, "(none)"), cmp.Or(c.New, "(none)"))
 }
@@ -61,14 +68,14 @@ type Plan struct {
 	// Topics are those that exist once the plan is applied, and NewACLs those that it adds.
 	Topics  []string
 	NewACLs []acls.Rule
-	// NewPasswords names the existing users whose passwords it replaces.
-	NewPasswords []string
+	// Pruned are the ACLs that it removes.
+	Pruned acls.Removal
 
 	target   Target
 	state    *State
 	allow    func(Change) bool
 	steps    []step
-	replaced []user // those of NewPasswords
+	replaced []user // those whose passwords it replaces
 }
 
 // step makes some of the changes.
@@ -112,6 +119,17 @@ func (p *Plan) Apply(ctx context.Context) error {
 		}
 		return nil
 	})
+}
+
+// Access returns what the plan does to access, for protocol.JudgeAccess.
+func (p *Plan) Access() protocol.AccessChange {
+	change := protocol.AccessChange{
+		AddACLs: acls.Named(slices.Concat(p.NewACLs, p.Pruned.Placeholders)), RemoveACLs: acls.Named(p.Pruned.Rules),
+	}
+	for _, u := range p.replaced {
+		change.SetPasswords = append(change.SetPasswords, admin.NewCredentials(u.passwords())...)
+	}
+	return change
 }
 
 // add warns of a change that is dangerous.

@@ -57,7 +57,6 @@ func (p *Plan) planUsers(ctx context.Context) error {
 		}
 		p.add(u.place, change)
 		if exists {
-			p.NewPasswords = append(p.NewPasswords, u.name)
 			p.replaced = append(p.replaced, u)
 		} else {
 			p.steps = append(p.steps, p.setPasswords(u))

@@ -25,6 +25,7 @@ import (
 	"gregor/broker/internal/replication/replica"
 	"gregor/broker/internal/security/acl/authorizer"
 	"gregor/broker/internal/security/audit"
+	"gregor/broker/internal/security/sasl"
 	"gregor/broker/internal/server/listeners"
 	"gregor/broker/internal/storage/archive/archiver"
 	"gregor/broker/internal/storage/diskspace"
@@ -96,7 +97,14 @@ func Register(r *relay.Registry, p Parts) (recorder *history.Recorder, reporter 
 		})
 		recorder.Start()
 	}
-	accessview.Register(r, accessview.Config{NodeID: p.NodeID, ACLs: p.ACLs, Audit: p.Audit, Declared: p.Declared})
+	access := accessview.Config{
+		NodeID: p.NodeID, ACLs: p.ACLs, Audit: p.Audit, Declared: p.Declared, Connections: p.Connections,
+		NodeLogin: func() *sasl.Login { return nil },
+	}
+	if conf.InCluster() {
+		access.NodeLogin = p.Listeners.PeerSCRAMLogin
+	}
+	accessview.Register(r, access)
 	history.Register(r, recorder, p.Catalog)
 	explainer := groupexplain.Config{
 		Groups: p.Groups, Catalog: p.Catalog, Source: source, Maintenance: p.Maintenance, Losses: p.Losses,

@@ -229,3 +229,44 @@ func TestAccessOnABrokerThatIsNotTheController(t *testing.T) {
 		there.WithPassword("alice", "new").Get("/api/v1/quotas").Want(200)
 	})
 }
+
+func TestANewUserShowsWhatARemovedOneHasLeft(t *testing.T) {
+	c, _ := startAccess(t)
+	admin := c.As("admin")
+	admin.Post("/api/v1/acls", `{"principal":"User:alice","operation":"READ","resource_type":"TOPIC","resource_name":"pay"}`).Want(200)
+	admin.Do(http.MethodPatch, "/api/v1/quotas", `{"user":"alice","values":{"producer_byte_rate":1024}}`).Want(200)
+	const removal, creation = "/users/alice/remove", "/users/add"
+	preview := admin.Get(removal).Want(200, "Removes the ACL User:alice ALLOW READ", "producer_byte_rate=1024", `value="true" checked`)
+	admin.Form(removal, "plan", attribute(t, preview, planField), "confirm", "alice").Want(303) // the box is cleared
+
+	fields := []string{"name", "alice", "password", "next", "repeated", "next"}
+	preview = admin.Form(creation, fields...).Want(409, "It has the ACL User:alice ALLOW READ", "producer_byte_rate=1024")
+	admin.Get("/api/v1/users").Want(200, `"total":1`)
+	admin.Form(creation, append(fields, "plan", attribute(t, preview, planField))...).Want(303)
+
+	admin.Form(removal, "plan", attribute(t, admin.Get(removal), planField), "confirm", "alice", "rights", "true").Want(303)
+	admin.Get("/api/v1/acls").Want(200, `"total":0`)
+	admin.Get("/api/v1/quotas").Want(200, `"total":0`)
+	admin.Form(creation, fields...).Follow().Want(200, "No ACL applies to it yet")
+}
+
+func TestConsoleLocksTheNodesOutOnlyByForce(t *testing.T) {
+	brokertest.Run(t, func(t testing.TB) {
+		security := webtest.NewSecurity(t, "admin", "alice")
+		settings := append(security.Settings, "super.users", "User:alice", "allow.everyone.if.no.acl.found", "true")
+		brokers := brokertest.NewCluster(t, 2, settings...).OnZooKeeper().StartAll()
+		other := brokers.Brokers[0]
+		if other == brokers.Controller() {
+			other = brokers.Brokers[1]
+		}
+		alice := security.For(other).As("alice")
+		alice.Post("/api/v1/acls", `{"principal":"User:bob","operation":"ALL","resource_type":"TOPIC","resource_name":"a"}`).Want(200)
+		const first = `{"principal":"User:bob","operation":"DESCRIBE","resource_type":"CLUSTER"}`
+		alice.Post("/api/v1/acls", first).Want(409, "CLUSTER_ACTION", "force=true")
+		const page = "/acls/add?preview=1&principal=User:bob&operation=DESCRIBE&resource_type=CLUSTER"
+		alice.Form(page).Want(409)
+		forced := attribute(t, alice.Get(page).Want(409).Without(`name="plan"`), `href="([^"]+)">Continue anyway`)
+		alice.Get("/api/v1/acls").Want(200, `"total":1`)
+		alice.Form(forced, "plan", attribute(t, alice.Get(forced).Want(200), planField)).Want(303)
+	})
+}

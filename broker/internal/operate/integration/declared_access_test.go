@@ -49,7 +49,7 @@ acls:
 		brokertest.Must(t, err)
 		brokertest.Must(t, change.Apply(t.Context()))
 	}
-	must(accessview.RemoveUser(t.Context(), anonymousAt(b), "gone"))
+	must(accessview.RemoveUser(t.Context(), anonymousAt(b), "gone", false))
 	must(accessview.ChangePassword(t.Context(), anonymousAt(b), "changed", "new"))
 	for topic, permission := range map[string]string{"revoked": "ALLOW", "denied": "DENY"} {
 		must(accessview.RemoveACL(t.Context(), anonymousAt(b), accessview.ACL{
@@ -86,7 +86,7 @@ func TestStartDoesNotGiveBackRotatedPassword(t *testing.T) {
 	b := brokertest.Start(t, data, settings...)
 	brokertest.Must(t, os.WriteFile(filepath.Join(dir, "secret"), []byte("rotated"), 0o600))
 	b.MustReload(settings...)
-	removal, err := accessview.RemoveUser(t.Context(), anonymousAt(b), "ann")
+	removal, err := accessview.RemoveUser(t.Context(), anonymousAt(b), "ann", false)
 	brokertest.Must(t, err)
 	brokertest.Must(t, removal.Apply(t.Context()))
 	b.Stop()

@@ -220,7 +220,7 @@ func TestConsoleWarnsOfAccessThatIsStillDeclared(t *testing.T) {
 		}
 	}
 	warns(accessview.ChangePassword(t.Context(), c, "a", "new"))
-	warns(accessview.RemoveUser(t.Context(), c, "a"))
+	warns(accessview.RemoveUser(t.Context(), c, "a", false))
 	warns(accessview.RemoveACL(t.Context(), c,
 		accessview.ACL{Principal: "User:a", Operation: "READ", ResourceType: "TOPIC", ResourceName: "t"}))
 }

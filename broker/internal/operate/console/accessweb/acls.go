@@ -51,7 +51,7 @@ func addACLJSON(w http.ResponseWriter, r *web.Request) error {
 func removeACLJSON(w http.ResponseWriter, r *web.Request) error {
 	params := slices.Sorted(maps.Keys(aclFields(&accessview.ACL{})))
 	return removeACL.serveJSON(w, r, func() (accessview.Change, error) {
-		if err := r.NoBody(append(params, "dry_run", "plan")...); err != nil {
+		if err := r.NoBody(append(params, "dry_run", "plan", "force")...); err != nil {
 			return accessview.Change{}, err
 		}
 		return prepareACLRemoval(r)

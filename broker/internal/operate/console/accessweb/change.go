@@ -26,12 +26,23 @@ func (a action) title() string { return strings.ToUpper(string(a[:1])) + string(
 // planOf covers all that a preview shows, so a change that has gained a warning needs a new preview.
 func planOf(c accessview.Change) string { return web.Fingerprint(c) }
 
+// unlessForced refuses a change that locks the nodes out, also in a preview.
+func unlessForced(r *web.Request, c accessview.Change, err error) error {
+	if err != nil || c.LocksNodesOut == "" {
+		return err
+	}
+	if force, err := r.Bool("force"); err != nil || force {
+		return err
+	}
+	return web.Errorf(http.StatusConflict, "nothing was changed: %s; to do it anyway, add force=true", c.LocksNodesOut)
+}
+
 // apply makes a change unless err is set or the preview is out of date. Either way it writes the audit log.
-func (a action) apply(r *web.Request, c accessview.Change, err error) error {
+func (a action) apply(r *web.Request, c, previewed accessview.Change, err error) error {
 	if err != nil {
 		return r.Audit(string(a), err, "path", r.URL.Path)
 	}
-	if err = web.CheckPlan(r.Param("plan"), planOf(c)); err == nil {
+	if err = web.CheckPlan(r.Param("plan"), planOf(previewed)); err == nil {
 		err = c.Apply(r.Context())
 	}
 	return r.Audit(string(a), err, "effects", strings.Join(c.Effects, " "))
@@ -41,7 +52,7 @@ func (a action) apply(r *web.Request, c accessview.Change, err error) error {
 func (a action) serveJSON(
 	w http.ResponseWriter, r *web.Request, prepare func() (accessview.Change, error), params ...string,
 ) error {
-	if err := r.OnlyParams(append(params, "dry_run", "plan")...); err != nil {
+	if err := r.OnlyParams(append(params, "dry_run", "plan", "force")...); err != nil {
 		return err
 	}
 	dryRun, err := r.DryRun()
@@ -49,8 +60,9 @@ func (a action) serveJSON(
 		return err
 	}
 	c, err := prepare()
+	err = unlessForced(r, c, err)
 	if !dryRun {
-		err = a.apply(r, c, err)
+		err = a.apply(r, c, c, err)
 	}
 	if err != nil {
 		return err
@@ -68,6 +80,8 @@ type form struct {
 	path, file string
 	tab        tab // the list that the user returns to
 	prepare    func(*web.Request) (accessview.Change, error)
+	// narrow, if set, prepares the part of the previewed change that a submitted form asks for.
+	narrow func(*web.Request) (accessview.Change, error)
 	// ready reports whether a GET has what a preview needs. If it is nil, each one has.
 	ready func(*web.Request) bool
 	// word returns what must be typed to confirm. If it is nil, only a change that locks the user out asks for a word.
@@ -82,6 +96,7 @@ type formData struct {
 	Change           *accessview.Change // nil without a preview
 	Plan, Word, Back string
 	Fields           map[string]string
+	MayForce         bool // the change was refused because it locks the nodes out
 }
 
 func (f form) wordFor(r *web.Request, c accessview.Change) string {
@@ -94,10 +109,13 @@ func (f form) wordFor(r *web.Request, c accessview.Change) string {
 	return ""
 }
 
-func (f form) show(w http.ResponseWriter, r *web.Request) error { return f.render(w, r, nil) }
+func (f form) show(w http.ResponseWriter, r *web.Request) error {
+	return f.render(w, r, accessview.Change{}, nil)
+}
 
-func (f form) render(w http.ResponseWriter, r *web.Request, refusal error) error {
-	data := formData{Back: f.tab.path()}
+// render shows the page. refused is the change that the form has asked for, if there is a refusal.
+func (f form) render(w http.ResponseWriter, r *web.Request, refused accessview.Change, refusal error) error {
+	data := formData{Back: f.tab.path(), MayForce: unlessForced(r, refused, nil) != nil}
 	r.PostForm.Del("password") // a preview needs neither, and they may be why the form was refused
 	r.PostForm.Del("repeated")
 	var err error
@@ -106,9 +124,12 @@ func (f form) render(w http.ResponseWriter, r *web.Request, refusal error) error
 			return err
 		}
 	}
-	if f.ready == nil || f.ready(r) {
+	if f.ready == nil || f.ready(r) || refused.NeedsPreview {
 		var c accessview.Change
-		if c, err = f.prepare(r); err == nil {
+		c, err = f.prepare(r)
+		if locked := unlessForced(r, c, nil); locked != nil {
+			err, data.MayForce = locked, true
+		} else if err == nil {
 			data.Change, data.Plan, data.Word = &c, planOf(c), f.wordFor(r, c)
 		}
 	}
@@ -122,15 +143,23 @@ func (f form) submit(w http.ResponseWriter, r *web.Request) error {
 	if err := r.ReadForm(web.MaxBody); err != nil {
 		return err
 	}
-	c, err := f.prepare(r)
+	previewed, err := f.prepare(r)
+	c := previewed
+	if err == nil && f.narrow != nil {
+		c, err = f.narrow(r)
+	}
+	err = unlessForced(r, c, err)
+	if err == nil && c.NeedsPreview && r.Param("plan") == "" {
+		return f.render(w, r, c, web.Errorf(http.StatusConflict, "nothing was changed yet; check the preview, and confirm it"))
+	}
 	// If the preview is out of date, it may have asked for another word. Then apply refuses it.
-	if word := f.wordFor(r, c); err == nil && word != "" && web.CheckPlan(r.Param("plan"), planOf(c)) == nil {
+	if word := f.wordFor(r, c); err == nil && word != "" && web.CheckPlan(r.Param("plan"), planOf(previewed)) == nil {
 		if err := r.Confirmed(word); err != nil {
-			return f.render(w, r, err)
+			return f.render(w, r, c, err)
 		}
 	}
-	if err := f.action.apply(r, c, err); err != nil {
-		return f.render(w, r, err)
+	if err := f.action.apply(r, c, previewed, err); err != nil {
+		return f.render(w, r, c, err)
 	}
 	return web.Redirect(w, r, f.tab.path(), c.Done)
 }

@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"errors"
 	"net/http"
+	"strconv"
 
 	"gregor/broker/internal/operate/console/ui"
 	"gregor/broker/internal/operate/console/web"
@@ -20,8 +21,9 @@ func prepareUser(r *web.Request, name, password string) (accessview.Change, erro
 	return c, err
 }
 
-func prepareUserRemoval(r *web.Request) (accessview.Change, error) {
-	return accessview.RemoveUser(r.Context(), r.Caller, r.Name("user"))
+// removesRights is true unless the form was sent with its box cleared.
+func removesRights(r *web.Request) bool {
+	return r.Method != http.MethodPost || r.PostForm.Has("rights")
 }
 
 func addUserJSON(w http.ResponseWriter, r *web.Request) error {
@@ -33,7 +35,8 @@ func addUserJSON(w http.ResponseWriter, r *web.Request) error {
 		if err := r.ReadJSON(&body, web.MaxBody); err != nil {
 			return accessview.Change{}, unquoted(err)
 		}
-		return prepareUser(r, body.Name, body.Password)
+		c, err := prepareUser(r, body.Name, body.Password)
+		return c, cmp.Or(err, accessview.CheckPassword(body.Password)) // also in a dry run
 	})
 }
 
@@ -61,11 +64,15 @@ func unquoted(err error) error {
 
 func removeUserJSON(w http.ResponseWriter, r *web.Request) error {
 	return removeUser.serveJSON(w, r, func() (accessview.Change, error) {
-		if err := r.NoBody("dry_run", "plan"); err != nil {
+		if err := r.NoBody("dry_run", "plan", "force", "rights"); err != nil {
 			return accessview.Change{}, err
 		}
-		return prepareUserRemoval(r)
-	})
+		rights, err := r.Bool("rights")
+		if err != nil {
+			return accessview.Change{}, err
+		}
+		return accessview.RemoveUser(r.Context(), r.Caller, r.Name("user"), rights)
+	}, "rights")
 }
 
 // typedPassword returns the password of a form, and never one from the URL.
@@ -108,7 +115,16 @@ func passwordForm() form {
 
 func removeUserForm() form {
 	return form{
-		action: removeUser, path: "/users/{user}/remove", file: "preview.html", tab: usersTab, prepare: prepareUserRemoval,
+		action: removeUser, path: "/users/{user}/remove", file: "remove_user.html", tab: usersTab,
+		prepare: func(r *web.Request) (accessview.Change, error) {
+			return accessview.RemoveUser(r.Context(), r.Caller, r.Name("user"), true)
+		},
+		narrow: func(r *web.Request) (accessview.Change, error) {
+			return accessview.RemoveUser(r.Context(), r.Caller, r.Name("user"), removesRights(r))
+		},
+		fields: func(r *web.Request) (map[string]string, error) {
+			return map[string]string{"rights": strconv.FormatBool(removesRights(r))}, nil
+		},
 		word: func(r *web.Request) string { return ui.ConfirmWord(r.Name("user"), "remove") },
 	}
 }

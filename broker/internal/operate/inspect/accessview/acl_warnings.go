@@ -1,7 +1,6 @@
 package accessview
 
 import (
-	"cmp"
 	"context"
 	"fmt"
 	"slices"
@@ -32,6 +31,10 @@ func (c Config) judgeEdit(_ context.Context, req api.Request, e edit) (Change, e
 	}
 	policy, rules := c.ACLs.InForce()
 	change, err := e.judge(policy, rules, questionFrom(req))
+	if err == nil {
+		after, _ := e.applyTo(rules)
+		change.LocksNodesOut = c.nodesLoseRight(policy, rules, after)
+	}
 	if err == nil && !e.add {
 		removal := protocol.AccessChange{RemoveACLs: []protocol.ACL{protocol.ACL(aclOf(e.rule))}}
 		change.Warnings = append(change.Warnings, c.declaredWarnings(removal)...)
@@ -42,42 +45,6 @@ func (c Config) judgeEdit(_ context.Context, req api.Request, e edit) (Change, e
 // questionFrom returns a question that has only the principal and the host of a request.
 func questionFrom(req api.Request) acl.Question {
 	return acl.Question{Principal: acl.Principal{Type: req.Principal.Type, Name: req.Principal.Name}, Host: req.Host()}
-}
-
-// preview gives a command the warnings of the console. Its ACLs are judged together, since one may make up for another.
-func (c Config) preview(ctx context.Context, req api.Request, in protocol.AccessChange) (warnings []string, err error) {
-	if in.SetQuota != nil && req.May(api.AlterConfigs, api.Cluster()) {
-		warnings = Entity(*in.SetQuota).warnings(req)
-	}
-	if !req.May(api.Alter, api.Cluster()) { // the change itself is denied and logged
-		return warnings, nil
-	}
-	if slices.ContainsFunc(in.RemoveUsers, func(name string) bool { return isSender(req, name) }) {
-		warnings = append(warnings, ownUserWarning)
-	}
-	warnings = append(warnings, c.declaredWarnings(in)...)
-	if c.ACLs == nil {
-		return warnings, nil
-	}
-	policy, before := c.ACLs.InForce()
-	after := before
-	var edits []edit
-	for i, a := range slices.Concat(in.AddACLs, in.RemoveACLs) {
-		rule, err := ACL(a).rule()
-		if err != nil || ctx.Err() != nil {
-			return nil, cmp.Or(err, ctx.Err())
-		}
-		e := edit{rule, i < len(in.AddACLs)}
-		if next, changed := e.applyTo(after); changed {
-			after = next
-			edits = append(edits, e)
-		}
-	}
-	for _, e := range edits {
-		change := e.compare(policy, before, after, questionFrom(req))
-		warnings = append(warnings, change.Warnings...)
-	}
-	return api.Distinct(warnings), nil
 }
 
 // judge returns the warnings of a single edit.
@@ -151,17 +118,11 @@ func (e edit) warningsForOthers(policy *acl.Policy, before, after *acl.Set) (war
 		_, byRule := d.Rule()
 		return d.Allowed && !byRule
 	}
-	closes := isOpen(before) && !isOpen(after)
-	if closes {
+	if isOpen(before) && !isOpen(after) {
 		warnings = append(warnings, fmt.Sprintf("This is the first ACL on %s, so %s no longer opens it to everyone.",
 			r.Pattern, key))
 	} else if !isOpen(before) && isOpen(after) {
 		warnings = append(warnings, fmt.Sprintf("This is the last ACL on %s, so %s opens it to everyone.", r.Pattern, key))
-	}
-	takesAway := e.add == (r.Permission == acl.Deny)
-	if r.Type == kmsg.ACLResourceTypeCluster &&
-		(closes || takesAway && (r.Operation == kmsg.ACLOperationAll || r.Operation == api.ClusterAction)) {
-		warnings = append(warnings, "A broker that is not in super.users stops working if it loses CLUSTER_ACTION.")
 	}
 	if e.add && r.Permission == acl.Allow && (r.Principal == acl.Everyone || r.Principal == api.Anonymous().String()) {
 		warnings = append(warnings, "This also allows it to clients that have not logged in.")

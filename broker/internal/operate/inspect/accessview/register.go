@@ -9,9 +9,11 @@ import (
 	"gregor/broker/internal/core/relay"
 	"gregor/broker/internal/security/acl/authorizer"
 	"gregor/broker/internal/security/audit"
+	"gregor/broker/internal/security/sasl"
 	"gregor/internal/admin/declared"
 	"gregor/internal/config"
 	"gregor/internal/protocol"
+	"gregor/wire"
 )
 
 // Config is what the answers need.
@@ -21,14 +23,16 @@ type Config struct {
 	Audit  *audit.Log
 	// Declared returns the state that the next start applies, or nil.
 	Declared func() *declared.State
+	// NodeLogin returns the SCRAM password with which this broker logs in at the others, or nil.
+	NodeLogin   func() *sasl.Login
+	Connections func() []wire.Connection
 }
 
 // Register makes the registry answer the questions of this package.
 func Register(r *relay.Registry, c Config) {
 	relay.Answer(r, denialsQuestion, c.denials)
-	relay.Answer(r, protocol.PreviewAccess, c.preview)
+	relay.Answer(r, protocol.JudgeAccess, c.judge)
 	relay.AnswerLocally(r, editQuestion, c.judgeEdit)
-	relay.AnswerLocally(r, declaredQuestion, c.judgeDeclared)
 }
 
 // check returns an error unless there is an authorizer and the sender has a right on the cluster.

@@ -1,7 +1,6 @@
 package accessview
 
 import (
-	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -19,6 +18,8 @@ import (
 	"gregor/broker/internal/operate/inspect/listing"
 	"gregor/broker/internal/security/sasl/scram"
 	"gregor/internal/admin"
+	"gregor/internal/admin/acls"
+	"gregor/internal/admin/holdings"
 	"gregor/internal/protocol"
 )
 
@@ -78,7 +79,7 @@ func userToChange(ctx context.Context, c relay.Caller, name string) (User, error
 	return User{}, kafkaerr.New(kerr.ResourceNotFound, "user %s does not exist", prose.Quote(name))
 }
 
-// AddUser prepares a user with a password for all mechanisms.
+// AddUser prepares a user with a password for all mechanisms. The password is checked when the change is applied.
 func AddUser(ctx context.Context, c relay.Caller, name, password string) (Change, error) {
 	switch _, err := userToChange(ctx, c, name); {
 	case err == nil:
@@ -86,15 +87,31 @@ func AddUser(ctx context.Context, c relay.Caller, name, password string) (Change
 	case !errors.Is(err, kerr.ResourceNotFound):
 		return Change{}, err
 	}
-	if err := cmp.Or(checkUserName(name), CheckPassword(password)); err != nil {
+	if err := checkUserName(name); err != nil {
 		return Change{}, err
 	}
 	u := User{Name: name}
 	for _, m := range scram.Mechanisms() {
 		u.credentials = append(u.credentials, credential{Mechanism: int8(m), Iterations: scram.MinIterations})
 	}
+	held, err := holdingsOf(ctx, c, name)
+	if err != nil {
+		return Change{}, err
+	}
 	apply := func(ctx context.Context) error { return setPassword(ctx, c, u, password) }
-	return newChange("Added user "+prose.Quote(name)+".", apply, "Adds user "+prose.Quote(name)+"."), nil
+	rights := held.Rights()
+	change := newChange("Added user "+prose.Quote(name)+". "+strings.Join(rights, " "), apply, "Adds user "+prose.Quote(name)+".")
+	change.Effects = append(change.Effects, rights...)
+	change.NeedsPreview = held.Special()
+	return change, nil
+}
+
+func holdingsOf(ctx context.Context, c relay.Caller, name string) (holdings.Holdings, error) {
+	verdict, err := verdictOn(ctx, c, protocol.AccessChange{})
+	if err != nil {
+		return holdings.Holdings{}, err
+	}
+	return holdings.Of(ctx, local{c}, verdict, name)
 }
 
 func checkUserName(name string) error {
@@ -129,12 +146,16 @@ func ChangePassword(ctx context.Context, c relay.Caller, name, password string) 
 	if isSender(c.Request(), name) {
 		change.Warnings = append(change.Warnings, "This is your own user. You will have to log in again.")
 	}
-	return withDeclaredWarnings(ctx, c, change, protocol.AccessChange{SetPasswords: []string{name}})
+	return change.judged(ctx, c, protocol.AccessChange{SetPasswords: admin.NewCredentials(u.passwords(password))})
 }
 
-// RemoveUser prepares the removal of all credentials of a user.
-func RemoveUser(ctx context.Context, c relay.Caller, name string) (Change, error) {
+// RemoveUser prepares the removal of all credentials of a user, and with rights, of its ACLs and quotas.
+func RemoveUser(ctx context.Context, c relay.Caller, name string, rights bool) (Change, error) {
 	u, err := userToChange(ctx, c, name)
+	if err != nil {
+		return Change{}, err
+	}
+	held, err := holdingsOf(ctx, c, name)
 	if err != nil {
 		return Change{}, err
 	}
@@ -142,17 +163,28 @@ func RemoveUser(ctx context.Context, c relay.Caller, name string) (Change, error
 	for _, info := range u.credentials {
 		credentials = append(credentials, admin.Credential{Name: name, Mechanism: info.Mechanism})
 	}
-	apply := func(ctx context.Context) error { return admin.AlterUsers(ctx, local{c}, nil, nil, credentials) }
+	apply := func(ctx context.Context) error {
+		if err := admin.AlterUsers(ctx, local{c}, nil, nil, credentials); err != nil || !rights {
+			return err
+		}
+		if err := held.Remove(ctx, local{c}); err != nil {
+			return fmt.Errorf("the user is removed, but not all of its ACLs and quotas: %w", err)
+		}
+		return nil
+	}
 	change := newChange("Removed user "+prose.Quote(name)+".", apply,
 		fmt.Sprintf("Removes the password of %s for %s.", prose.Quote(name), strings.Join(u.Mechanisms, " and ")),
-		"Its console sessions, Kafka connections and delegation tokens end. Its ACLs and quotas stay.")
-	if change.LocksOut = isSender(c.Request(), name); change.LocksOut {
-		change.Warnings = append(change.Warnings, ownUserWarning)
+		"Its console sessions, Kafka connections and delegation tokens end.")
+	change.Effects = append(change.Effects, held.Effects(rights)...)
+	change.LocksOut = isSender(c.Request(), name)
+	in := protocol.AccessChange{RemoveUsers: []string{name}}
+	if rights {
+		in.AddACLs, in.RemoveACLs = acls.Named(held.ACLs.Placeholders), acls.Named(held.ACLs.Rules)
+	} else if held.Any() {
+		change.Effects = append(change.Effects, "A new user with this name gets the ACLs and quotas that are kept.")
 	}
-	return withDeclaredWarnings(ctx, c, change, protocol.AccessChange{RemoveUsers: []string{name}})
+	return change.judged(ctx, c, in)
 }
-
-const ownUserWarning = "This locks you out: you are logged in as this user."
 
 func isSender(req api.Request, name string) bool {
 	return req.Authenticated && req.Principal.Name == name
@@ -163,17 +195,21 @@ func setPassword(ctx context.Context, c relay.Caller, u User, password string) e
 	if err := CheckPassword(password); err != nil {
 		return err
 	}
-	var passwords []admin.Password
+	compare := func(ctx context.Context, asked []protocol.Credential) ([]protocol.CredentialMatch, error) {
+		return relay.Ask(ctx, c, c.Cluster().Self, protocol.CompareCredentials, asked)
+	}
+	return admin.AlterUsers(ctx, local{c}, compare, u.passwords(password), nil)
+}
+
+// passwords returns the password for each mechanism that the user has.
+func (u User) passwords(password string) (passwords []admin.Password) {
 	for _, info := range u.credentials {
 		passwords = append(passwords, admin.Password{
 			User: u.Name, Password: password, Mechanism: info.Mechanism,
 			Iterations: min(max(info.Iterations, scram.MinIterations), scram.MaxIterations),
 		})
 	}
-	compare := func(ctx context.Context, asked []protocol.Credential) ([]protocol.CredentialMatch, error) {
-		return relay.Ask(ctx, c, c.Cluster().Self, protocol.CompareCredentials, asked)
-	}
-	return admin.AlterUsers(ctx, local{c}, compare, passwords, nil)
+	return passwords
 }
 
 // local sends the requests for users, ACLs and quotas, which are never relayed to another broker.

@@ -1,10 +1,8 @@
 package acl
 
 import (
-	"cmp"
 	"context"
 	"errors"
-	"slices"
 
 	"github.com/spf13/cobra"
 	"github.com/twmb/franz-go/pkg/kmsg"
@@ -40,6 +38,7 @@ denies overrides every ACL that allows.`,
 	var sel selection
 	sel.addFlags(c, "deny the operations instead of allowing them")
 	s.AddDryRunFlag(c)
+	force := question.AddForceFlag(c)
 	var rules []acls.Rule
 	c.PreRunE = func(*cobra.Command, []string) (err error) {
 		rules, err = sel.Rules()
@@ -47,9 +46,13 @@ denies overrides every ACL that allows.`,
 	}
 	c.RunE = question.Run(s, func(ctx context.Context, _ []string) error {
 		warnOfHostNames(s, rules)
+		verdict, err := question.JudgeAccess(ctx, s, protocol.AccessChange{AddACLs: acls.Named(rules)}, *force)
+		if err != nil {
+			return err
+		}
 		return s.Execute(ctx, admin.Change{
 			Plan: rules, Show: table(rules), Done: "Added " + terminal.Count(len(rules), "ACL") + ".",
-			Warnings: question.AccessWarnings(ctx, s, protocol.AccessChange{AddACLs: acls.Named(rules)}),
+			Warnings: verdict.Warnings,
 			Apply:    func(ctx context.Context) error { return acls.Create(ctx, s.Client, rules) },
 		})
 	})
@@ -116,6 +119,7 @@ only the ACLs with exactly that name, not those on * or on its prefixes.`,
 	})
 	var sel selection
 	sel.addFilterFlags(c)
+	force := question.AddForceFlag(c)
 	var filters []acls.Rule
 	c.PreRunE = func(*cobra.Command, []string) (err error) {
 		if len(sel.Users) == 0 && len(sel.Resources()) == 0 {
@@ -132,41 +136,18 @@ only the ACLs with exactly that name, not those on * or on its prefixes.`,
 		if len(rules) == 0 {
 			return s.Execute(ctx, admin.NothingToChange())
 		}
+		verdict, err := question.JudgeAccess(ctx, s, protocol.AccessChange{RemoveACLs: acls.Named(rules)}, *force)
+		if err != nil {
+			return err
+		}
 		count := terminal.Count(len(rules), "ACL")
 		return s.Execute(ctx, admin.Change{
 			Plan: rules, Show: table(rules), Question: "Delete " + count + "?", Done: "Deleted " + count + ".",
-			Warnings: question.AccessWarnings(ctx, s, protocol.AccessChange{RemoveACLs: acls.Named(rules)}),
-			Apply:    func(ctx context.Context) error { return remove(ctx, s, rules) },
+			Warnings: verdict.Warnings,
+			Apply:    func(ctx context.Context) error { return acls.Delete(ctx, s.Client, rules) },
 		})
 	})
 	return c
-}
-
-// remove deletes exactly the rules that the user has seen, and none that were added meanwhile.
-func remove(ctx context.Context, s *admin.Session, rules []acls.Rule) error {
-	for chunk := range slices.Chunk(rules, acls.PerRequest) {
-		req := kmsg.NewPtrDeleteACLsRequest()
-		for _, r := range chunk {
-			req.Filters = append(req.Filters, kmsg.DeleteACLsRequestFilter{
-				ResourceType: r.Type, ResourceName: &r.Name, ResourcePatternType: r.Pattern,
-				Principal: &r.Principal, Host: &r.Host, Operation: kmsg.ACLOperation(r.Operation), PermissionType: r.Permission,
-			})
-		}
-		resp, err := req.RequestWith(ctx, s.Client)
-		if err != nil {
-			return err
-		}
-		for _, result := range resp.Results {
-			err = cmp.Or(err, acls.ResponseError(result.ErrorCode, result.ErrorMessage))
-			for _, match := range result.MatchingACLs {
-				err = cmp.Or(err, acls.ResponseError(match.ErrorCode, match.ErrorMessage))
-			}
-		}
-		if err != nil {
-			return err
-		}
-	}
-	return nil
 }
 
 func table(rules []acls.Rule) func(*terminal.Page) {

@@ -141,13 +141,8 @@ func (e *explanation) show(p *terminal.Page) {
 }
 
 func addCommandLine(q acls.Rule) advice.Line {
-	args := []any{
-		"--user", strings.TrimPrefix(q.Principal, "User:"), "--operation", q.Operation.Word(), "--" + acls.FlagOf(q.Type).Name,
-	}
-	if q.Type != kmsg.ACLResourceTypeCluster {
-		args = append(args, q.Name)
-	}
-	return advice.Command("security acl create", args...)
+	q.Pattern, q.Host = kmsg.ACLResourcePatternTypeLiteral, "*"
+	return advice.Command("security acl create", q.Flags()...)
 }
 
 type denial struct {

@@ -14,7 +14,6 @@ import (
 	"gregor/cmd/gregor/internal/client/registry"
 	"gregor/cmd/gregor/internal/term/terminal"
 	"gregor/cmd/gregor/internal/term/usage"
-	"gregor/internal/admin/acls"
 	"gregor/internal/admin/declared"
 	"gregor/internal/protocol"
 	"gregor/internal/schema/schemaclient"
@@ -31,6 +30,8 @@ type session struct {
 	registry   registry.Options
 	connection *registry.Connection // nil until it is needed
 	check      bool
+	prune      bool
+	force      *bool
 }
 
 // Command returns "gregor apply".
@@ -39,12 +40,13 @@ func Command(streams terminal.Streams) *cobra.Command {
 		Use:   "apply",
 		Short: "Create and change what a YAML file declares",
 		Long: `Brings topics, queues, schemas, users, ACLs and quotas to the state in a file. It
-deletes none of them, and is safe to run again. A change that deletes records,
+deletes none of them by default, and is safe to run again. A change that deletes records,
 such as a shorter retention, needs a confirmation or --yes. Any other dangerous
 change asks on a terminal, and only warns without one.
 
 A setting that the file lacks stays, with a warning. The value <default> resets
-it. With --check, the exit code is 3 if anything differs, and 1 for an error.
+it. A right of a declared user that the file lacks stays too, unless you add
+--prune. With --check, the exit code is 3 if anything differs, and 1 for an error.
 
 The keys of an entry are the flags of the command for the same thing:
 
@@ -70,6 +72,8 @@ The keys of an entry are the flags of the command for the same thing:
 	s.registry.AddFlag(c)
 	files := c.Flags().StringArrayP("file", "f", nil, "a YAML `FILE`, a folder of them, or - for standard input (repeatable)")
 	c.Flags().BoolVar(&s.check, "check", false, "like --dry-run, but exit with 3 if anything differs")
+	c.Flags().BoolVar(&s.prune, "prune", false, "take from the declared users the rights that the files lack")
+	s.force = question.AddForceFlag(c)
 	export := c.Flags().Bool("export", false, "print the cluster's state as such a file")
 	c.RunE = func(c *cobra.Command, args []string) error {
 		defer s.closeRegistry()
@@ -95,7 +99,12 @@ The keys of an entry are the flags of the command for the same thing:
 }
 
 func (s *session) apply(ctx context.Context, state *declared.State, mayDelete bool) error {
-	plan, err := declared.Prepare(ctx, s.target(), state, func(declared.Change) bool { return mayDelete })
+	target := s.target()
+	if s.prune {
+		verdict, _ := question.JudgeAccess(ctx, s.Session, protocol.AccessChange{}, false) // no change is refused
+		target.Prune, target.DeniesByDefault = true, verdict.DeniesByDefault
+	}
+	plan, err := declared.Prepare(ctx, target, state, func(declared.Change) bool { return mayDelete })
 	if err != nil {
 		return err
 	}
@@ -108,7 +117,14 @@ func (s *session) apply(ctx context.Context, state *declared.State, mayDelete bo
 	}
 	change := admin.NothingToChange()
 	if len(plan.Changes) > 0 {
-		change = s.changeOf(ctx, plan)
+		change = s.changeOf(plan)
+	}
+	if access := plan.Access(); len(access.AddACLs)+len(access.RemoveACLs)+len(access.SetPasswords) > 0 {
+		verdict, err := question.JudgeAccess(ctx, s.Session, access, *s.force || s.check) // a check only compares
+		if err != nil {
+			return err
+		}
+		change.Warnings = verdict.Warnings
 	}
 	change.Drift = append([]declared.Drift{}, plan.Drift...)
 	if err := s.Execute(ctx, change); err != nil {
@@ -120,7 +136,7 @@ func (s *session) apply(ctx context.Context, state *declared.State, mayDelete bo
 	return nil
 }
 
-func (s *session) changeOf(ctx context.Context, plan *declared.Plan) admin.Change {
+func (s *session) changeOf(plan *declared.Plan) admin.Change {
 	change := admin.Change{
 		Plan:  plan.Changes,
 		Show:  func(p *terminal.Page) { show(p, plan.Changes) },
@@ -128,14 +144,12 @@ func (s *session) changeOf(ctx context.Context, plan *declared.Plan) admin.Chang
 		Long:  true,
 		Done:  "Made " + terminal.Count(len(plan.Changes), "change") + ".",
 	}
-	if len(plan.NewACLs) > 0 || len(plan.NewPasswords) > 0 {
-		change.Warnings = question.AccessWarnings(ctx, s.Session,
-			protocol.AccessChange{AddACLs: acls.Named(plan.NewACLs), SetPasswords: plan.NewPasswords})
-	}
 	if slices.ContainsFunc(plan.Changes, func(c declared.Change) bool { return c.DeletesRecords }) {
 		change.Question = "This can delete records at once. Apply it?"
 	} else if slices.ContainsFunc(plan.Changes, func(c declared.Change) bool { return c.Harm != 0 }) {
 		change.Question = "The plan has dangerous changes. Apply it?"
+	} else if len(plan.Pruned.Rules) > 0 {
+		change.Question = "The plan takes rights away. Apply it?"
 	}
 	return change
 }
@@ -157,7 +171,9 @@ func show(p *terminal.Page, changes []declared.Change) {
 	p.Row("ACTION", "KIND", "NAME", "DETAILS")
 	for _, c := range changes {
 		action, details := "change", c.Details()
-		if c.Key == "" {
+		if c.Removes {
+			action = "remove"
+		} else if c.Key == "" {
 			action = "create"
 		}
 		if c.DeletesRecords {

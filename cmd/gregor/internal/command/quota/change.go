@@ -170,12 +170,11 @@ func execute(
 	if err := failure(s.Admin.ValidateAlterClientQuotas(ctx, request)); err != nil {
 		return err
 	}
-	var warnings []string
+	var verdict protocol.AccessVerdict
 	if plan[0].New != nil { // a plan only sets, or only removes
 		names := ownerOf(entity).cells()
-		warnings = question.AccessWarnings(ctx, s, protocol.AccessChange{
-			SetQuota: &protocol.QuotaEntity{User: names[0], Client: names[1], IP: names[2]},
-		})
+		change := protocol.AccessChange{SetQuota: &protocol.QuotaEntity{User: names[0], Client: names[1], IP: names[2]}}
+		verdict, _ = question.JudgeAccess(ctx, s, change, false) // the nodes are exempt from quotas
 	}
 	count := terminal.Count(len(plan), "quota")
 	return s.Execute(ctx, admin.Change{
@@ -187,7 +186,7 @@ func execute(
 				p.Row(names[0], names[1], names[2], d.Key, number(d.Old), number(d.New))
 			}
 		},
-		Warnings: warnings,
+		Warnings: verdict.Warnings,
 		Question: fmt.Sprintf(prompt, count),
 		Apply:    func(ctx context.Context) error { return failure(s.Admin.AlterClientQuotas(ctx, request)) },
 		Done:     fmt.Sprintf(done, count),

@@ -17,7 +17,6 @@ import (
 	"gregor/cmd/gregor/internal/term/terminal"
 	"gregor/cmd/gregor/internal/term/usage"
 	changes "gregor/internal/admin"
-	"gregor/internal/admin/consequence"
 	"gregor/internal/problem/advice"
 	"gregor/internal/protocol"
 )
@@ -41,6 +40,8 @@ type account struct {
 	Mechanisms []string `json:"mechanisms"`
 	Password   string   `json:"password,omitempty"` // only if it was generated and is in no file
 	ClientFile string   `json:"client_file,omitempty"`
+	// Rights has sentences about the ACLs and quotas of a user who is created.
+	Rights []string `json:"rights,omitempty"`
 }
 
 // Command returns "gregor security user".
@@ -99,6 +100,7 @@ With --replace, the connections that logged in with another password are closed.
 	generate := f.Bool("generate", false, "make a random password, and print it unless there is a --client-file")
 	replace := f.Bool("replace", false, "if the user exists, replace its password")
 	wanted := f.StringSlice("mechanism", slices.Sorted(maps.Keys(mechanisms())), "the mechanisms that the password is for")
+	force := question.AddForceFlag(c)
 	c.MarkFlagsMutuallyExclusive("password-file", "generate")
 	var output clientFile
 	output.addFlags(c)
@@ -123,9 +125,9 @@ With --replace, the connections that logged in with another password are closed.
 		return nil
 	}
 	c.RunE = s.run(func(ctx context.Context, users store, _ []string) error {
-		add := func() (string, error) { return s.add(ctx, users, a, secret, *replace) }
+		add := func() (string, error) { return s.add(ctx, users, &a, secret, *replace, *force) }
 		if output.path != "" {
-			return s.addWithFile(add, output, a, secret)
+			return s.addWithFile(add, output, &a, secret)
 		}
 		done, err := add()
 		if err != nil {
@@ -150,8 +152,8 @@ func newAccount(name string, wanted []string) (account, error) {
 	return account{Name: name, Mechanisms: wanted}, nil
 }
 
-// add returns a sentence that says what it did.
-func (s session) add(ctx context.Context, users store, a account, secret string, replace bool) (string, error) {
+// add returns a sentence that says what it did, and sets the rights of a new user.
+func (s session) add(ctx context.Context, users store, a *account, secret string, replace, force bool) (string, error) {
 	existing, err := users.list(ctx, a.Name)
 	if neverStarted(err) {
 		s.Warnf("no broker has used this metadata yet; if you meant an existing broker, check --config or --data-dir")
@@ -164,7 +166,18 @@ func (s session) add(ctx context.Context, users store, a account, secret string,
 			return "", fmt.Errorf("the user %s exists; to change its password, add --replace", a.Name)
 		}
 		s.AnnounceCluster(false)
-		s.WarnAll(question.AccessWarnings(ctx, s.Session, protocol.AccessChange{SetPasswords: []string{a.Name}}))
+		change := protocol.AccessChange{SetPasswords: changes.NewCredentials(passwordsOf(a.Name, secret, a.Mechanisms))}
+		verdict, err := question.JudgeAccess(ctx, s.Session, change, force)
+		if err != nil {
+			return "", err
+		}
+		s.WarnAll(verdict.Warnings)
+	} else if s.Client != nil {
+		held, err := s.holdingsOf(ctx, a.Name)
+		if err != nil {
+			return "", err
+		}
+		a.Rights = held.Rights()
 	}
 	if err := users.set(ctx, a.Name, secret, a.Mechanisms, had); err != nil {
 		return "", err
@@ -180,12 +193,12 @@ func (s session) add(ctx context.Context, users store, a account, secret string,
 
 // addWithFile writes the file before it calls add, and gives the file its name afterwards. So a path that cannot be
 // written changes no password, and a refused change leaves no file.
-func (s session) addWithFile(add func() (string, error), output clientFile, a account, secret string) error {
+func (s session) addWithFile(add func() (string, error), output clientFile, a *account, secret string) error {
 	var own connect.Target
 	if !s.offline.Given() {
 		own, _ = s.Connection.Target() // the command has connected with it
 	}
-	draft, warning, err := output.prepare(own, a, secret)
+	draft, warning, err := output.prepare(own, *a, secret)
 	if err != nil {
 		return err
 	}
@@ -195,13 +208,13 @@ func (s session) addWithFile(add func() (string, error), output clientFile, a ac
 		return err
 	}
 	if err := draft.Publish(); err != nil {
-		return errors.Join(s.printAdded(a, done), err) // a generated password would otherwise be lost
+		return errors.Join(s.printAdded(*a, done), err) // a generated password would otherwise be lost
 	}
 	if warning != "" {
 		s.Warnf("%s: %s", output.path, warning)
 	}
 	a.Password, a.ClientFile = "", output.path
-	return s.printAdded(a, done)
+	return s.printAdded(*a, done)
 }
 
 func (s session) printAdded(a account, done string) error {
@@ -212,6 +225,9 @@ func (s session) printAdded(a account, done string) error {
 		}
 		if a.ClientFile != "" {
 			p.Linef("Its settings and password are in %s.", a.ClientFile)
+		}
+		for _, sentence := range a.Rights {
+			p.Linef("%s", sentence)
 		}
 	})
 }
@@ -259,43 +275,6 @@ func unknownUser(name string, existing map[string][]string) error {
 	hint := usage.SuggestOr(name, slices.Sorted(maps.Keys(existing)),
 		advice.Textf("; %s shows the users", advice.Command("security user list")))
 	return advice.Errorf("the user %s does not exist%s", name, hint)
-}
-
-func deleteCommand(s session) *cobra.Command {
-	c := s.Destructive(&cobra.Command{
-		Use:     "delete NAME...",
-		Aliases: []string{"rm"},
-		Short:   "Delete users",
-		Long: `Deletes the passwords and the delegation tokens of users, and closes their
-connections. Their ACLs and quotas stay.`,
-		Example: "  gregor security user delete alice -F admin.properties",
-		Args:    usage.Args,
-	})
-	ifExists := c.Flags().Bool("if-exists", false, "succeed if a user does not exist")
-	c.RunE = s.run(func(ctx context.Context, users store, args []string) error {
-		names := admin.Unique(args)
-		existing, err := users.list(ctx, names...)
-		if err != nil {
-			return err
-		}
-		missing := func(name string) bool { return len(existing[name]) == 0 }
-		if i := slices.IndexFunc(names, missing); i >= 0 && !*ifExists {
-			return unknownUser(names[i], existing)
-		}
-		names = slices.DeleteFunc(names, missing)
-		toDelete := accounts(existing, names)
-		if len(toDelete) == 0 {
-			return s.Execute(ctx, admin.NothingToChange())
-		}
-		count := terminal.Count(len(toDelete), "user")
-		return s.Execute(ctx, admin.Change{
-			Plan: toDelete, Show: table(toDelete), Question: "Delete " + count + "?", Done: "Deleted " + count + ".",
-			Consequences: admin.Consequences(consequence.DeleteUser),
-			Warnings:     question.AccessWarnings(ctx, s.Session, protocol.AccessChange{RemoveUsers: names}),
-			Apply:        func(ctx context.Context) error { return users.delete(ctx, toDelete) },
-		})
-	})
-	return c
 }
 
 func accounts(existing map[string][]string, names []string) []account {

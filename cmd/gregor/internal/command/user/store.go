@@ -51,13 +51,16 @@ func (c cluster) list(ctx context.Context, names ...string) (map[string][]string
 	return users, nil
 }
 
-func (c cluster) set(ctx context.Context, name, password string, wanted, had []string) error {
-	var passwords []changes.Password
+func passwordsOf(name, password string, wanted []string) (passwords []changes.Password) {
 	for _, mechanism := range wanted {
 		passwords = append(passwords, changes.Password{User: name, Password: password, Mechanism: int8(mechanisms()[mechanism])})
 	}
+	return passwords
+}
+
+func (c cluster) set(ctx context.Context, name, password string, wanted, had []string) error {
 	unwanted := slices.DeleteFunc(slices.Clone(had), func(m string) bool { return slices.Contains(wanted, m) })
-	return c.alter(ctx, passwords, account{Name: name, Mechanisms: unwanted})
+	return c.alter(ctx, passwordsOf(name, password, wanted), account{Name: name, Mechanisms: unwanted})
 }
 
 func (c cluster) delete(ctx context.Context, users []account) error {
