@@ -6,6 +6,8 @@ import (
 	"fmt"
 	"time"
 
+	"github.com/twmb/franz-go/pkg/kmsg"
+
 	"gregor/broker/internal/backup"
 	"gregor/broker/internal/core/api"
 	"gregor/broker/internal/core/relay"
@@ -30,8 +32,12 @@ type topicRestorer struct {
 
 func (s *Service) answerRestore(ctx context.Context, req api.Request, asked protocol.BackupTask) (protocol.BackupProgress, error) {
 	topic := api.Topic(asked.Topic)
-	if err := req.Check(api.Read, topic); err != nil {
-		return protocol.BackupProgress{}, err
+	// The past has records that were erased since, perhaps before the user was given READ. Undoing that is for those
+	// who may decide on it.
+	for _, operation := range []kmsg.ACLOperation{api.Read, api.Delete} {
+		if err := req.Check(operation, topic); err != nil {
+			return protocol.BackupProgress{}, err
+		}
 	}
 	if err := req.Check(api.Write, api.Topic(asked.As)); err != nil {
 		return protocol.BackupProgress{}, err

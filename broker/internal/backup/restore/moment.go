@@ -75,9 +75,13 @@ func (p *plan) inheritCounters(ctx context.Context) error {
 	if p.At.IsZero() {
 		return nil
 	}
-	newest, _, err := backup.Load(ctx, p.store)
+	newest, skipped, err := backup.Load(ctx, p.store)
 	if err != nil {
 		return err
+	}
+	if skipped != nil {
+		p.notef("Warning: the newest backup cannot be read, so logins and rights that were taken away after %s come back.",
+			moment(newest.Time))
 	}
 	p.newest, p.present = newest.Summary, newest.At()
 	p.noteEnds(newest)
@@ -87,6 +91,7 @@ func (p *plan) inheritCounters(ctx context.Context) error {
 	if err := p.inheritProtection(newest); err != nil {
 		return err
 	}
+	p.keepRevocations(newest)
 	if err := p.inheritBackupSettings(newest.Tree); err != nil {
 		return err
 	}

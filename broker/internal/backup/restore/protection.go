@@ -1,6 +1,7 @@
 package restore
 
 import (
+	"cmp"
 	"fmt"
 	"slices"
 
@@ -20,12 +21,14 @@ func protectionOf(b *backup.Backup) (protection.State, error) {
 }
 
 // checkAuthorizer refuses settings that merely lack the authorizer, before the bucket changes hands. The start checks
-// the rest.
+// the rest, so the refusal's advice covers that too.
 func (p *plan) checkAuthorizer() (err error) {
 	if p.protection, err = protectionOf(p.backup); err != nil || !p.protection.Authorizer {
 		return err
 	}
-	if err := (protection.State{Authorizer: true, Deny: true}).Check(p.Settings); err != nil {
+	enforcing := protection.State{Authorizer: true, Deny: true}
+	if err := enforcing.Check(p.Settings); err != nil {
+		err = cmp.Or(p.protection.With(enforcing).Check(p.Settings), err)
 		return fmt.Errorf("the old cluster enforced ACLs, so give --config a file such as gregor security init writes: %w", err)
 	}
 	return nil

@@ -121,6 +121,8 @@ func TestRestoreOneTopicNeedsRights(t *testing.T) {
 	c, args := b.Command(restoreTopic), words("--topic orders --as copy")
 	c.Fails("READ", args...)
 	allow("read --topic orders")
+	c.Fails("DELETE", args...)
+	allow("delete --topic orders")
 	c.Fails("WRITE", args...)
 	allow("write --topic copy")
 	c.Fails("creating topic", args...)

@@ -39,7 +39,7 @@ func openTree(t *testing.T) meta.Tree {
 }
 
 func TestKafkasForm(t *testing.T) {
-	entries, err := decode(topic("t"), []byte(kafkasNode))
+	entries, err := Decode(topic("t"), []byte(kafkasNode))
 	if got := string(Encode(entries)); err != nil || got != kafkasNode {
 		t.Errorf("got %s, %v", got, err)
 	}
@@ -70,7 +70,7 @@ func TestNodesThatAreNotUnderstood(t *testing.T) {
 		entry(`"principal":"a","permissionType":"Deny","operation":"Read","host":"*"`),
 		entry(`"principal":"User:a","permissionType":"Deny","operation":"Read"`),
 	} {
-		if entries, err := decode(topic("t"), []byte(data)); err == nil {
+		if entries, err := Decode(topic("t"), []byte(data)); err == nil {
 			t.Errorf("%s reads as %v", data, entries)
 		}
 	}
@@ -142,12 +142,12 @@ func FuzzDecode(f *testing.F) {
 				new(acl.Set).WithUnreadable(p)
 			}
 		}
-		entries, err := decode(topic("t"), data)
+		entries, err := Decode(topic("t"), data)
 		if err != nil {
 			return
 		}
 		new(acl.Set).With(topic("t"), entries)
-		if again, err := decode(topic("t"), Encode(entries)); err != nil || !slices.Equal(again, entries) {
+		if again, err := Decode(topic("t"), Encode(entries)); err != nil || !slices.Equal(again, entries) {
 			t.Errorf("%v became %v, %v", entries, again, err)
 		}
 	})

@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"net/url"
+	"path"
 	"strings"
 	"unicode"
 
@@ -58,6 +59,20 @@ func (f folder) pattern(child string) (p acl.Pattern, ok bool) {
 	return p, p.Name != "" && Path(p) == f.path()+"/"+child
 }
 
+// PatternAt is the inverse of Path. Ok is false for any other node.
+func PatternAt(node string) (p acl.Pattern, ok bool) {
+	parent, child := path.Split(node)
+	if !strings.HasPrefix(parent, literalRoot) && !strings.HasPrefix(parent, escapedRoot) {
+		return p, false
+	}
+	for _, f := range folders() {
+		if f.path()+"/" == parent {
+			return f.pattern(child)
+		}
+	}
+	return p, false
+}
+
 // Path returns the node of a pattern.
 func Path(p acl.Pattern) string {
 	f, name := folder{p.Type, p.Kind, !Portable(p)}, p.Name
@@ -101,8 +116,8 @@ func Encode(entries []acl.Entry) []byte {
 	return data
 }
 
-// decode returns the distinct entries of a node, or an error if any part of it is not understood.
-func decode(p acl.Pattern, data []byte) ([]acl.Entry, error) {
+// Decode returns the distinct entries of a node, or an error if any part of it is not understood.
+func Decode(p acl.Pattern, data []byte) ([]acl.Entry, error) {
 	if len(data) == 0 {
 		return nil, nil // as in Kafka
 	}

@@ -61,7 +61,7 @@ func Read(ctx context.Context, tree meta.Tree, patterns []acl.Pattern) ([]Node, 
 			return fmt.Errorf("reading the ACLs: %w", err)
 		}
 		n.exists, n.version = true, version
-		if n.Entries, err = decode(n.Pattern, data); err != nil {
+		if n.Entries, err = Decode(n.Pattern, data); err != nil {
 			n.Unreadable = fmt.Errorf("the ACLs in %s cannot be read: %w", path, err)
 		}
 		return nil
