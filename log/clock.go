@@ -16,7 +16,9 @@ func (l *Log) Tick() error {
 	due, hintsDue := false, false
 	if err == nil {
 		due = l.flushDue(now)
-		l.producers.Expire(l.producerTime(now.UnixMilli()))
+		if !l.holdStandsStill() {
+			l.producers.Expire(l.producerTime(now.UnixMilli()))
+		}
 		l.publishProducers()
 		hintsDue = l.snapshotDue()
 		l.list.Load().active().correctFileTime()

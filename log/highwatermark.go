@@ -14,11 +14,12 @@ const NoLimit = math.MaxInt64
 // maxBatchEnds bounds watermarks.ends. Followers that are further behind cost readers one more index lookup.
 const maxBatchEnds = 512
 
-// watermarks holds the inputs of the high watermark, which is the smaller of limit and durable. Only truncation lowers
-// it. Guarded by flushState.Mutex.
+// watermarks holds the inputs of the high watermark, which is the smallest of limit, hold and durable. Only truncation
+// lowers it. Guarded by flushState.Mutex.
 type watermarks struct {
 	durable logPosition
 	limit   int64
+	hold    hold
 	leading bool // Lead was called, and Follow has not been since
 	// ends are the ends of the newest batches above the high watermark, ascending. Replicas report offsets, but readers
 	// need a file position, and looking it up would cost a read. It stays empty while there is no limit.
@@ -86,17 +87,21 @@ func (l *Log) raiseDurableToEnd() {
 // raiseHigh moves the high watermark as far as it may go and reports whether it rose. flush must be locked.
 func (l *Log) raiseHigh() bool {
 	f := &l.flush
-	m := f.durable
-	if min(m.offset, f.limit) <= l.HighWatermark() {
+	m, limit := f.durable, f.limit
+	if replicated := min(m.offset, limit); replicated > f.hold.offset {
+		l.replicatedEnd.Store(max(l.replicatedEnd.Load(), replicated))
+		limit = f.hold.offset
+	}
+	if min(m.offset, limit) <= l.HighWatermark() {
 		return false
 	}
-	passed := f.endsThrough(min(m.offset, f.limit))
+	passed := f.endsThrough(min(m.offset, limit))
 	switch {
-	case m.offset <= f.limit:
-	case passed > 0 && f.ends[passed-1].offset == f.limit:
+	case m.offset <= limit:
+	case passed > 0 && f.ends[passed-1].offset == limit:
 		m = f.ends[passed-1]
 	default:
-		m = l.list.Load().unresolvedPosition(f.limit)
+		m = l.list.Load().unresolvedPosition(limit)
 	}
 	f.ends = slices.Delete(f.ends, 0, passed)
 	if invariants.Enabled {
@@ -106,7 +111,7 @@ func (l *Log) raiseHigh() bool {
 	if invariants.Enabled {
 		l.assertOrder()
 	}
-	if f.limit != NoLimit && f.source != nil && f.source.committer.HighWatermarkMoved != nil {
+	if (f.limit != NoLimit || l.cfg.Load().Mirror) && f.source != nil && f.source.committer.HighWatermarkMoved != nil {
 		f.source.committer.HighWatermarkMoved()
 	}
 	return true

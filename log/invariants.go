@@ -71,8 +71,8 @@ func (l *Log) assertOrder() {
 
 // assertHighRises precedes each rise of the high watermark. flush must be locked.
 func (l *Log) assertHighRises(to logPosition) {
-	if to.offset > l.flush.limit {
-		invariants.Failf("log %s: the high watermark rises to %d, above its limit %d", l.Dir(), to.offset, l.flush.limit)
+	if limit := min(l.flush.limit, l.flush.hold.offset); to.offset > limit {
+		invariants.Failf("log %s: the high watermark rises to %d, above its limit %d", l.Dir(), to.offset, limit)
 	}
 }
 

@@ -48,6 +48,9 @@ type Log struct {
 	// durableEnd and limited publish flush.durable and whether flush.limit is set.
 	durableEnd atomic.Int64
 	limited    atomic.Bool
+	// heldAt and replicatedEnd are for a mirror; see HeldAt and ReplicatedEnd. They change with flush locked.
+	heldAt, replicatedEnd atomic.Int64
+	highAtTick            int64 // guarded by mu
 	// truncations counts the truncations, for readers and compaction, which take no lock. Stored under mu.
 	truncations atomic.Int64
 	// formerSkips is nil until a log with skipped offsets deletes a segment. Stored under files.
@@ -132,6 +135,8 @@ func newLog(o Options) *Log {
 	l.cleanBelow.Store(o.CleanBelow)
 	l.producers = producer.New(cfg.ProducerExpiryMs)
 	l.flush.limit = NoLimit
+	l.flush.hold = noHold()
+	l.heldAt.Store(NoLimit)
 	l.flush.idle.L = &l.flush
 	l.flush.source = newSource(l, o.Committer)
 	l.disk.Store(o.Committer.disk())
@@ -227,9 +232,17 @@ func (l *Log) offlineIf(err error) error {
 func (l *Log) SetConfig(c Config) {
 	c = c.withDefaults()
 	l.mu.Lock()
-	l.cfg.Store(&c)
+	raised := false
+	if before := l.cfg.Swap(&c); before.Mirror != c.Mirror {
+		l.flush.Lock()
+		raised = l.resetHold()
+		l.flush.Unlock()
+	}
 	l.producers.SetExpiry(c.ProducerExpiryMs)
 	l.mu.Unlock()
+	if raised {
+		l.highRaised()
+	}
 	if c.FlushMessages > 1 {
 		l.raiseDurableToEnd()
 	}

@@ -34,6 +34,9 @@ type StoppedTxn struct {
 // ID ended, on this replica or another.
 func (w *MirrorWriter) Stop(o StopOptions) (Stopped, error) {
 	stopped, complete, err := w.earlierStop(o.ID)
+	if err == nil {
+		err = w.moveHold(NoLimit) // what Cut has left stays
+	}
 	if err != nil {
 		return stopped, err
 	}

@@ -2,6 +2,7 @@ package log
 
 import (
 	"fmt"
+	"sync"
 
 	"gregor/log/batch"
 	"gregor/log/skipped"
@@ -26,19 +27,32 @@ func (l *Log) OpenMirror(epoch int32) (*MirrorWriter, error) {
 		return nil, ErrNotLeader
 	}
 	l.role.mirrorWriter = &Follower{log: l, epoch: epoch, ofMirror: true}
-	return &MirrorWriter{l, l.role.mirrorWriter}, nil
+	return &MirrorWriter{log: l, follower: l.role.mirrorWriter}, nil
 }
 
-// MirrorWriter appends as a follower does, but cannot truncate and leaves the high watermark to the leader's rules. It
-// becomes void with Close, the next OpenMirror, another leader epoch or the end of the mirror, and then fails with
-// ErrNotLeader. Only Err and Close may be called concurrently with other methods.
+// MirrorWriter appends as a follower does, but truncates only what is held, and leaves the high watermark to the
+// leader's rules. It becomes void with Close, the next OpenMirror, another leader epoch or the end of the mirror, and
+// then fails with ErrNotLeader. Only Err, Release and Close may be called concurrently with other methods.
 type MirrorWriter struct {
 	log      *Log
 	follower *Follower
+	// appending is locked before Log.mu. It keeps Release from missing a marker that is being appended.
+	appending sync.Mutex
 }
 
-// Append is Follower.Append, except that it first stamps the local leader epoch into records.
+// Append is Follower.Append, except that it first stamps the local leader epoch into records, and holds the high
+// watermark below the first COMMIT marker.
 func (w *MirrorWriter) Append(records []byte) (int, error) {
+	w.appending.Lock()
+	defer w.appending.Unlock()
+	// A hold at the log end is that of a marker whose append has failed, or which was cut.
+	at, h := w.log.EndOffset(), w.log.currentHold()
+	held := h.provisional || h.offset < at
+	if !held && h.offset != NoLimit {
+		if err := w.moveHold(NoLimit); err != nil {
+			return 0, err
+		}
+	}
 	for rest := records; ; {
 		e, err := batch.ReadEntry(rest)
 		if err != nil || e.Size > len(rest) {
@@ -47,7 +61,13 @@ func (w *MirrorWriter) Append(records []byte) (int, error) {
 		if e.Magic == 2 {
 			batch.Stamp(rest, e.BaseOffset, w.follower.epoch)
 		}
-		rest = rest[e.Size:]
+		if !held && e.Magic == 2 && needsRelease(rest[:e.Size]) {
+			if err := w.moveHold(at); err != nil {
+				return 0, err
+			}
+			held = true
+		}
+		at, rest = max(at, e.LastOffset+1), rest[e.Size:]
 	}
 }
 

@@ -212,13 +212,16 @@ func (r *recovery) publishWatermarks(end logPosition) {
 	case r.replicated && r.fastBoot:
 		durable = r.list.unresolvedPosition(max(r.synced.Load(), start)) // a fast boot has not read the batches there
 	}
-	high := durable
+	high, committed := durable, max(min(r.committed, end.offset), start)
 	if r.replicated {
-		r.flush.limit = max(min(r.committed, end.offset), start)
+		r.flush.limit = committed
 		r.limited.Store(true)
-		if r.flush.limit < durable.offset {
-			high = r.list.unresolvedPosition(r.flush.limit)
-		}
+	}
+	if r.cfg.Load().Mirror {
+		r.flush.hold = hold{offset: committed, provisional: true}
+	}
+	if limit := min(r.flush.limit, r.flush.hold.offset); limit < durable.offset {
+		high = r.list.unresolvedPosition(limit)
 	}
 	r.setDurable(durable)
 	r.Log.high.store(high)

@@ -32,6 +32,9 @@ type Config struct {
 	// Tiered (remote.storage.enable) allows the log to start below its first segment. Only Open reads it, for a log
 	// that has no tier mark, such as one that Apache Kafka has written.
 	Tiered bool
+	// Mirror says that the records come from another cluster. The high watermark then starts at the checkpointed one,
+	// and passes only the COMMIT markers that MirrorWriter.Release has released.
+	Mirror bool
 }
 
 // Defaults of Config. They are Kafka's, except that FlushMessages is 1.

@@ -103,9 +103,15 @@ func (r *recovery) loadProducers() error {
 		if err != nil {
 			return err
 		}
+		mirror := r.cfg.Load().Mirror
+		if ok && mirror && offset > r.HighWatermark() && r.producers.Transactional() {
+			// The high watermark of a mirror may stay below the snapshot for good, so the records have to tell.
+			r.producers.Reset()
+			continue
+		}
 		if ok {
 			from, restored = offset, true
-			if offset > r.HighWatermark() && (!r.limited.Load() || r.producers.Transactional()) {
+			if offset > r.HighWatermark() && !mirror && (!r.limited.Load() || r.producers.Transactional()) {
 				// The snapshot does not say which transactions have a marker above the high watermark.
 				r.producers.Hold(r.start.Load(), offset-1)
 			}

@@ -41,7 +41,8 @@ func (l *Log) leadershipOrFirst(t *leadership) *leadership {
 // ErrClosed or ErrOffline.
 func (l *Log) Lead(epoch int32, limit int64) error {
 	l.mu.Lock()
-	if l.role.follower != nil {
+	elected := l.role.follower != nil
+	if elected {
 		l.role.follower, l.role.leadership = nil, new(leadership)
 		l.role.appendTime = 0
 	}
@@ -57,7 +58,8 @@ func (l *Log) Lead(epoch int32, limit int64) error {
 	}
 	l.flush.Lock()
 	l.flush.leading = true
-	raised := l.setLimit(limit)
+	raised := elected && l.resetHold()
+	raised = l.setLimit(limit) || raised
 	l.flush.Unlock()
 	l.mu.Unlock()
 	if raised {
@@ -77,6 +79,8 @@ func (l *Log) Follow(epoch int32) *Follower {
 	l.flush.Lock()
 	l.flush.leading = false
 	l.setLimit(l.HighWatermark())
+	l.setHold(noHold()) // the leader's high watermark includes it
+	l.replicatedEnd.Store(0)
 	if l.role.follower == nil {
 		t := l.leadershipOrFirst(l.role.leadership)
 		t.high = l.HighWatermark()

@@ -200,6 +200,7 @@ func (l *Log) lowerOffsets(at logPosition) {
 	if f.durable.offset > at.offset {
 		l.setDurable(at)
 	}
+	l.replicatedEnd.Store(min(l.replicatedEnd.Load(), at.offset))
 	if f.limit != NoLimit {
 		f.limit = min(f.limit, at.offset)
 	}

@@ -11,6 +11,9 @@ import (
 	"gregor/log/batch"
 )
 
+// maxEnded bounds State.ended. The first copy of a mirror has all its markers above the high watermark.
+const maxEnded = 1 << 16
+
 // Marker is a transaction marker (control batch) of a producer.
 type Marker struct {
 	ProducerID       int64
@@ -91,6 +94,11 @@ func (s *State) AppendMarker(m Marker, offset, nowMillis int64) (c Completed, ok
 	if len(s.open) > 0 {
 		c.LastStableOffset = s.open[0].first
 	}
-	s.ended = insert(s.ended, txn{first: c.FirstOffset, last: offset})
+	ended := txn{first: c.FirstOffset, last: offset}
+	if n := len(s.ended); n >= maxEnded { // two transactions count as one, which ends with the later marker
+		ended.first = min(ended.first, s.ended[n-1].first)
+		s.ended = s.ended[:n-1]
+	}
+	s.ended = insert(s.ended, ended)
 	return c, true
 }
