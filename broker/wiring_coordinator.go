@@ -31,9 +31,7 @@ func (b *instance) startCoordinators(ctx context.Context, s *services) error {
 		CreateTopic:    s.controlPlane.topics.Ensure,
 		PartitionCount: b.store.Controller.PartitionCount,
 		Gate:           s.server.turnAway,
-	}
-	if b.conf.Tiering {
-		s.coordinators.runtime.Barrier = new(coordinator.Barrier)
+		Barrier:        new(coordinator.Barrier),
 	}
 	shares := b.startShareCoordinator(s)
 	b.startGroupsAndTransactions(s)

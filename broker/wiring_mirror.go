@@ -4,6 +4,7 @@ import (
 	"context"
 
 	"gregor/broker/internal/core/metatree"
+	"gregor/broker/internal/mirror/control"
 	"gregor/broker/internal/mirror/fetcher"
 	"gregor/broker/internal/mirror/link"
 	"gregor/broker/internal/replication/replica"
@@ -17,12 +18,20 @@ func (b *instance) startMirror(ctx context.Context, s *services) error {
 	sources := link.NewSources(b.store.Tree, b.settings.Current, b.listeners.Hosts().Network, keys)
 	b.onStop(sources.Close)
 	s.linkSources = sources
+	cluster := control.Config{
+		Tree: b.store.Tree, Controller: b.store.Controller, Settings: b.settings.Current, Members: b.knownBrokers,
+	}
 	s.mirror = fetcher.New(fetcher.Config{
 		Catalog:    b.replicas.Catalog(),
 		Source:     sources.Get,
 		Dial:       (*link.Source).Dial,
 		Sync:       func(ctx context.Context) error { return metatree.Sync(ctx, b.store.Tree) },
 		ReadConfig: b.store.Controller.TopicConfig,
+		ReadPoint: func(ctx context.Context, name, topic string) (link.Point, error) {
+			return link.ReadPoint(ctx, b.store.Tree, name, topic)
+		},
+		UsesPoints: cluster.UsesPoints,
+		Truncate:   b.store.Dirs.Truncate,
 		Admit: func(p *replica.Partition, size int) error {
 			if stop := s.storage.disks.Admit(p, size); stop != nil {
 				return stop.Err()

@@ -19,6 +19,7 @@ func (b *instance) startMirrorControl(_ context.Context, s *services) error {
 		Shares:        s.coordinators.shareState,
 		Deliveries:    s.records.deliveryState,
 		Transactions:  s.coordinators.txns,
+		Self:          asking.Self,
 	}
 	stores.Register(s.inspection.questions)
 	s.linkSources.ShareRefusals(s.inspection.questions, asking)
@@ -35,6 +36,7 @@ func (b *instance) startMirrorControl(_ context.Context, s *services) error {
 		Guards:     &s.linkSources.Guards,
 		Questions:  s.inspection.questions,
 		Report:     s.mirror.Report,
+		Release:    s.mirror.Release,
 		Settings:   b.settings.Current,
 		Self:       asking.Self,
 		Members:    b.knownBrokers,

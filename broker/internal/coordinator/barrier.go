@@ -6,8 +6,8 @@ import (
 	"time"
 )
 
-// Barrier delays the steps that tie several partitions together, while a backup reads the ends of all logs. The zero
-// value is open.
+// Barrier delays the steps that tie several partitions together, while a backup or a mirror reads the ends of all
+// logs. The zero value is open.
 type Barrier struct {
 	switching sync.Mutex // held while it closes, and while it opens and runs what has waited
 
@@ -52,6 +52,21 @@ func (b *Barrier) Close(limit time.Duration, read func()) (open func() bool) {
 	b.switching.Lock()
 	defer b.switching.Unlock()
 	b.open()
+	return b.close(limit, read)
+}
+
+// TryClose is Close, except that it returns nil if the barrier is closed already.
+func (b *Barrier) TryClose(limit time.Duration, read func()) (open func() bool) {
+	b.switching.Lock()
+	defer b.switching.Unlock()
+	if b.timeout != nil {
+		return nil
+	}
+	return b.close(limit, read)
+}
+
+// close needs switching.
+func (b *Barrier) close(limit time.Duration, read func()) (open func() bool) {
 	var timeout *time.Timer
 	open = func() bool {
 		b.switching.Lock()

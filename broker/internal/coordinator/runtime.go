@@ -38,7 +38,7 @@ type Config struct {
 	PartitionCount func(ctx context.Context, topic string) (int, error)
 	// Gate, which may be nil, says whether the clients of a partition are sent to other brokers.
 	Gate *turnaway.Gate
-	// Barrier is nil on a broker without a store for backups.
+	// Barrier may be nil if nothing pauses the coordinators.
 	Barrier *Barrier
 }
 

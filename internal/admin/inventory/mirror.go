@@ -41,8 +41,8 @@ func onFailover(k Kind) Cell {
 	case Offsets, ShareProgress, ReplayProgress, Deliveries:
 		return onPromote(k).noting("Work that was done after the last copy is done again.")
 	case Transactions:
-		return named("open transactions are aborted unless another partition proves their commit, and the last committed " +
-			"ones may lack some of their records; check what was written in the seconds before the source was lost")
+		return named("open transactions are aborted, and so are those that were committed after the last point that all " +
+			"topics had reached")
 	case Schemas:
 		return carried("New ids start 100,000 higher, because the last schemas may be missing.")
 	case TopicSettings, GroupSettings, StreamsGroups, Users, ACLs, Quotas:

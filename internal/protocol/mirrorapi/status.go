@@ -51,11 +51,14 @@ type Topic struct {
 	State          State  `json:"state"`
 	Reason         string `json:"reason,omitempty"`
 	PartitionCount int    `json:"partition_count"`
-	// Records is the number of offsets between the source's start and end, of which Lag are not committed here.
+	// Records is the number of offsets between the source's start and end, of which Lag are not replicated here.
 	Records int64 `json:"records"`
 	Lag     int64 `json:"lag"`
 	LagMs   int64 `json:"lag_ms"`
 	Skipped int64 `json:"skipped"` // offsets that the source deleted before they were copied
+	// Held is the number of copied offsets that readers do not get yet, and that a failover gives up. They begin with the
+	// commit of a transaction that other partitions may lack.
+	Held int64 `json:"held,omitempty"`
 	// LeftBehind is the number of offsets that the source has above the forks of a promoted topic.
 	LeftBehind int64       `json:"left_behind"`
 	Partitions []Partition `json:"partitions,omitempty"`
@@ -66,7 +69,8 @@ type Partition struct {
 	Partition   int32  `json:"partition"`
 	SourceStart int64  `json:"source_start"`
 	SourceEnd   int64  `json:"source_end"`
-	End         int64  `json:"end"` // the local high watermark, or the fork once the topic is promoted
+	End         int64  `json:"end"` // of what all in-sync replicas have, or the fork once the topic is promoted
+	Held        int64  `json:"held,omitempty"`
 	LagMs       int64  `json:"lag_ms"`
 	Reason      string `json:"reason,omitempty"`
 	// Fork is the first offset that did not come from the source, and -1 until the topic is promoted.

@@ -56,7 +56,7 @@ func (c *Controller) RaiseEpochs(ctx context.Context, epoch int32, partitions []
 	}
 	requests := make([]*request, len(partitions))
 	for i, id := range partitions {
-		requests[i] = &request{TopicPartition: id, reason: "topic restored", rule: raise}
+		requests[i] = &request{TopicPartition: id, reason: "topic restored or failed over", rule: raise}
 	}
 	return t.submit(ctx, requests), nil
 }

@@ -20,6 +20,17 @@ type Paused struct {
 
 // Pause closes the barrier. For limit and resume, see coordinator.Barrier.Close.
 func (c *Coordinator) Pause(limit time.Duration) (paused Paused, resume func() bool) {
+	return c.pause(c.config.Barrier.Close, limit)
+}
+
+// TryPause is Pause, except that it leaves another pause alone. resume is nil then.
+func (c *Coordinator) TryPause(limit time.Duration) (paused Paused, resume func() bool) {
+	return c.pause(c.config.Barrier.TryClose, limit)
+}
+
+func (c *Coordinator) pause(
+	closeBarrier func(time.Duration, func()) func() bool, limit time.Duration,
+) (paused Paused, resume func() bool) {
 	// A shard that is loaded later holds back commits whose markers its predecessor has partly written.
 	var loaded []*shard
 	paused.Epochs = map[int32]int32{}
@@ -29,7 +40,7 @@ func (c *Coordinator) Pause(limit time.Duration) (paused Paused, resume func() b
 			loaded = append(loaded, p)
 		}
 	}
-	resume = c.config.Barrier.Close(limit, func() {
+	resume = closeBarrier(limit, func() {
 		for _, p := range loaded {
 			paused.Committing = slices.AppendSeq(paused.Committing, maps.Keys(p.committing))
 		}

@@ -21,6 +21,7 @@ const (
 	sharesQuestion  = relay.Question[sharesRequest, []shareResult]("mirror.shares")
 	copiesQuestion  = relay.Question[struct{}, copyCounts]("mirror.copies")
 	renewQuestion   = relay.Question[map[string]bool, struct{}]("mirror.renew")
+	releaseQuestion = relay.Question[[]link.Release, struct{}]("mirror.release")
 	extentsQuestion = relay.Question[[]string, extents]("mirror.extents")
 )
 
@@ -33,6 +34,8 @@ func (m *Manager) answerController() {
 	relay.AnswerBrokers(m.Questions, readersQuestion, m.localReaders)
 	relay.AnswerBrokers(m.Questions, renewQuestion, m.renewCopies)
 	relay.AnswerBrokers(m.Questions, extentsQuestion, m.extents)
+	relay.AnswerBrokers(m.Questions, releaseQuestion, m.releasePoints)
+	relay.AnswerBrokers(m.Questions, endingQuestion, m.endingProducers)
 	relay.AnswerBrokers(m.Questions, openQuestion, m.openTransactions)
 	relay.AnswerBrokers(m.Questions, commitsQuestion, m.findCommits)
 	relay.AnswerBrokers(m.Questions, schemaSummaryQuestion, m.summarizeSchemas)
@@ -51,18 +54,26 @@ func askAll[In, Out any](
 
 type reportRequest struct {
 	Link string `json:"link"`
-	// Final leaves out the partitions that have not failed, stopped or skipped offsets, which are usually all.
+	// Final leaves out the partitions that have not failed, stopped, been cut or skipped offsets, which are usually all.
 	Final bool `json:"final,omitempty"`
+	// Holding leaves out those that hold no commit back.
+	Holding bool `json:"holding,omitempty"`
 }
 
 func (m *Manager) report(_ context.Context, r reportRequest) ([]link.PartitionReport, error) {
 	return slices.DeleteFunc(m.Report(r.Link), func(p link.PartitionReport) bool {
-		return r.Final && p.Failure == "" && !p.Stopped && p.Skipped == 0
+		ordinary := p.Failure == "" && !p.Stopped && !p.NeedsEpoch && p.Skipped == 0
+		return (r.Final && ordinary) || (r.Holding && !p.Holds)
 	}), nil
 }
 
 // gather returns an entry for each of the topics.
 func (w *worker) gather(ctx context.Context, topics []topic, final bool) map[string]rules.Reports {
+	return w.gatherSome(ctx, topics, reportRequest{Final: final})
+}
+
+func (w *worker) gatherSome(ctx context.Context, topics []topic, request reportRequest) map[string]rules.Reports {
+	request.Link = w.name
 	if len(topics) == 0 {
 		return nil
 	}
@@ -71,7 +82,7 @@ func (w *worker) gather(ctx context.Context, topics []topic, final bool) map[str
 		reports[t.name], byName[t.name] = make(rules.Reports, len(t.local.Partitions())), &topics[i]
 	}
 	// A broker that does not answer shows as partitions without a report.
-	replies, _ := askAll(ctx, w.Self(), reportQuestion, reportRequest{w.name, final}, w.manager.report)
+	replies, _ := askAll(ctx, w.Self(), reportQuestion, request, w.manager.report)
 	for _, reply := range replies {
 		for i := range reply.Value {
 			r := &reply.Value[i]

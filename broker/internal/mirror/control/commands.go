@@ -39,16 +39,16 @@ func (m *Manager) setState(
 			return result, refuse("%s", result.Warnings[0])
 		}
 	}
-	var committed map[string]link.Producers
-	if to == mirrorapi.Stopping {
-		if committed, err = w.committedElsewhere(ctx); err != nil {
-			w.logger.Warn("not every partition was searched for the outcome of open transactions", "error", err)
-		}
-	}
 	err = w.change(ctx, func(ctx context.Context) (err error) {
 		if to != mirrorapi.Mirroring { // no topic may be missed that was added or has failed since
 			if topics, err = w.selected(s.Topics); err != nil {
 				return err
+			}
+		}
+		var committed map[string]link.Producers
+		if to == mirrorapi.Stopping { // no point is stored meanwhile
+			if committed, err = w.committedElsewhere(ctx); err != nil {
+				w.logger.Warn("not every partition was searched for the outcome of open transactions", "error", err)
 			}
 		}
 		result.Topics = []string{}
@@ -62,7 +62,7 @@ func (m *Manager) setState(
 			}
 		}
 		if to == mirrorapi.Stopping {
-			result.Warnings = w.stopWarnings(s.Topics, topics)
+			result.Warnings = append(w.stopWarnings(s.Topics, topics), w.splitWarnings(ctx, topics)...)
 			if err := w.skipSchemaIDs(ctx, topics); err != nil {
 				return err
 			}

@@ -32,14 +32,14 @@ func searchCommits(
 	}
 	s := commitSearch{wanted: wanted, open: map[int64]log.Producer{}}
 	for from = max(from, l.StartOffset(), l.Skips().Move(end, -searchedOffsets)); from < end; {
-		if from, err = s.readSegment(ctx, l, from); err != nil {
+		if from, err = s.readSegment(ctx, l, from, end); err != nil {
 			return nil, err // a reset marker may follow what was found
 		}
 	}
 	return s.found, nil
 }
 
-func (s *commitSearch) readSegment(ctx context.Context, l committed.Log, from int64) (next int64, _ error) {
+func (s *commitSearch) readSegment(ctx context.Context, l committed.Log, from, end int64) (next int64, _ error) {
 	slice, err := l.Fetch(log.FetchRequest{Offset: from, MaxBytes: math.MaxInt, Limit: log.ToLogEnd, MinOne: true})
 	if err != nil {
 		return 0, err
@@ -50,6 +50,9 @@ func (s *commitSearch) readSegment(ctx context.Context, l committed.Log, from in
 	for entry, err := range slice.Headers() {
 		if err := cmp.Or(err, ctx.Err()); err != nil {
 			return 0, err
+		}
+		if entry.BaseOffset >= end {
+			return end, nil
 		}
 		next = entry.LastOffset + 1
 		if entry.TransactionalProducer < 0 {

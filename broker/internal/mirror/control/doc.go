@@ -13,6 +13,6 @@
 //   - Manager.committing: held while offsets are given to the group coordinator, and while share progress is admitted
 //   - worker.mu and Manager.mu, which are leaves
 //
-// Goroutines, ended by Manager.Stop: one that watches the list of links, and on the controller two for each link. One
-// more runs while a question is with the controller.
+// Goroutines, ended by Manager.Stop: one that watches the list of links, and on the controller three for each link.
+// One more runs while a question is with the controller.
 package control

@@ -33,6 +33,7 @@ func (w *worker) superviseSubjects() {
 	add(aboutLackingState, problem.MirrorStateMissing, graceRounds, "lacks state of its source")
 	add(aboutComparison, problem.MirrorStalled, graceRounds, "cannot store what it lacks")
 	add(aboutStates, problem.MirrorStalled, graceRounds, "cannot store the states of its topics")
+	add(aboutPoints, problem.MirrorStalled, graceRounds, "holds copied transactions back")
 	add(aboutRecords, problem.MirrorStalled, graceRounds, "does not copy all records")
 	for _, c := range carriers() {
 		add(subject(c.kind), problem.MirrorStalled, graceRounds, "does not copy all "+c.kind.Noun())

@@ -53,6 +53,7 @@ type Config struct {
 	Guards     *link.Guards
 	Questions  *relay.Registry
 	Report     link.Reporter
+	Release    func([]link.Release) error
 	Settings   func() *config.Server
 	// Self returns the caller with which this broker asks others in its own name.
 	Self func() relay.Caller

@@ -118,6 +118,9 @@ func (r *round) copyAll(ctx context.Context) {
 	r.includeNeeded(ctx)
 	err := r.carryAll(ctx, true, inState(r.topics(), mirrorapi.Mirroring))
 	_ = r.addTopics(ctx, cmp.Or(r.incapable, err)) // no record is readable before its ACLs are here
+	r.mu.Lock()
+	r.lastListing = r.listing
+	r.mu.Unlock()
 	_ = r.carryAll(ctx, false, inState(r.topics(), mirrorapi.Mirroring))
 	r.observePositions()
 	r.publishGaps(ctx)

@@ -85,6 +85,7 @@ func (w *worker) move(ctx context.Context, topics []topic, to mirrorapi.State) e
 			before := w.stored().records[t.name]
 			moving[t.name], t.record.Skipped = t, before.Skipped
 			t.record.History = before.History
+			t.record.Point = before.Point // a leader that is elected before the promotion still needs it
 			if t.record != before {
 				records[t.name] = &t.record
 			}
@@ -166,6 +167,9 @@ func (w *worker) applyReports(ctx context.Context) error {
 	if err := w.storeSkipped(ctx, topics, reports); err != nil {
 		return err
 	}
+	if err := w.raiseEpochs(ctx, topics, reports); err != nil {
+		return err
+	}
 	var stopped []topic
 	partitions := 0 // limited, so that their forks fit into one write
 	for _, t := range inState(topics, mirrorapi.Stopping) {
@@ -191,6 +195,19 @@ func (w *worker) applyReports(ctx context.Context) error {
 		}
 	}
 	return w.fail(ctx, topics, func(t topic) string { return reports[t.name].Failure() })
+}
+
+// raiseEpochs lets the stops go on whose leaders have cut their logs. Under the next epoch, the followers cut theirs.
+func (w *worker) raiseEpochs(ctx context.Context, topics []topic, reports map[string]rules.Reports) error {
+	cut := slices.DeleteFunc(slices.Clone(topics), func(t topic) bool {
+		_, waits := reports[t.name].CutEpoch()
+		return !waits
+	})
+	return controller.InParallel(len(cut), func(i int) error {
+		epoch, _ := reports[cut[i].name].CutEpoch()
+		defer w.leadersDue.send()
+		return w.Topics.RaiseEpochs(ctx, cut[i].local, epoch+1)
+	})
 }
 
 // storeSkipped keeps a loss known after the leaders that have seen it are gone.

@@ -65,6 +65,7 @@ func (m *Manager) status(ctx context.Context, req api.Request, r mirrorapi.Statu
 		}
 		if r.BeforeStop && !r.Fresh { // only a failover does without a fresh comparison
 			l.Warnings = append(l.Warnings, w.failoverWarnings()...)
+			l.Warnings = append(l.Warnings, w.splitWarnings(ctx, topics)...)
 			l.Warnings = append(l.Warnings, w.streamsWarnings(ctx, topics)...)
 		}
 		l.Warnings, l.Missing = redact(req, l.Warnings, "warning"), redact(req, l.Missing, "difference")
@@ -97,7 +98,7 @@ func (w *worker) describe() mirrorapi.Link {
 		SourceClusterID: s.ClusterID, TopicPattern: s.Topics, GroupPattern: s.Groups, ACLs: s.ACLs, Rate: s.Rate,
 		ExcludePattern: s.Exclude, Paused: s.Paused, Stopped: s.Stopped, OffsetsAgeMs: -1,
 		Credentials: s.Credentials, ExcludeSettings: s.ExcludeSettings, IncludeSettings: s.IncludeSettings,
-		Warnings: w.warnings(aboutStates, aboutComparison, aboutBrokers, aboutForks, aboutTopics),
+		Warnings: w.warnings(aboutStates, aboutComparison, aboutBrokers, aboutForks, aboutTopics, aboutPoints),
 		Topics:   []mirrorapi.Topic{},
 	}
 	w.mu.Lock()
@@ -131,7 +132,10 @@ func (w *worker) describeTopic(t topic, reports rules.Reports) mirrorapi.Topic {
 			Partition: int32(n), SourceStart: -1, SourceEnd: -1, End: -1, LagMs: -1, Fork: -1, Reason: "its leader has not reported",
 		}
 		if r != nil {
-			p.SourceStart, p.SourceEnd, p.End, p.LagMs = r.SourceStart, r.SourceEnd, r.HighWatermark, r.LagMs
+			p.SourceStart, p.SourceEnd, p.End, p.LagMs = r.SourceStart, r.SourceEnd, r.Copied(), r.LagMs
+			if r.Holds {
+				p.Held = r.Copied() - r.HighWatermark
+			}
 			p.Reason = cmp.Or(r.Failure, r.Loss, r.Reason)
 			if r.Loss != "" { // the copy is complete only up to there
 				p.End = min(p.End, r.FirstMissing)
@@ -145,6 +149,7 @@ func (w *worker) describeTopic(t topic, reports rules.Reports) mirrorapi.Topic {
 		if out.Reason == "" && p.Reason != "" {
 			out.Reason = fmt.Sprintf("partition %d: %s", n, p.Reason)
 		}
+		out.Held += p.Held
 		out.Lag, out.LagMs, out.Partitions = addLag(out.Lag, lag), max(out.LagMs, p.LagMs), append(out.Partitions, p)
 	}
 	if out.Lag < 0 && out.LagMs == 0 {

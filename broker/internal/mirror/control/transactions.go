@@ -3,9 +3,11 @@ package control
 import (
 	"cmp"
 	"context"
+	"fmt"
 	"iter"
 	"maps"
 	"slices"
+	"strings"
 	"time"
 
 	"gregor/broker/internal/core/api"
@@ -17,12 +19,14 @@ import (
 	"gregor/log"
 )
 
-// Partitions are copied independently, so a failover may find a transaction open in one and committed in another. It
-// then commits it in both. See docs/design/mirror.md.
+// Only a gregor can tell an exact point, and a paused or failed topic has an old one. So a failover may still find a
+// transaction open in one partition and committed in another. It then commits it in both if a marker proves that, and
+// names the producers of the others. See docs/design/mirror.md.
 
 const (
 	openQuestion    = relay.Question[transactionScope, map[string][]log.Producer]("mirror.open")
 	commitsQuestion = relay.Question[commitsRequest, []log.Producer]("mirror.commits")
+	endingQuestion  = relay.Question[map[string]link.Numbers, []int64]("mirror.ending")
 
 	// historyRounds is after how many rounds the history of a source's topic is read again.
 	historyRounds = 12
@@ -66,6 +70,8 @@ func (r *round) storeHistories(ctx context.Context) {
 // committedElsewhere returns, by topic, the open transactions of which another partition has the COMMIT marker. A broker
 // that does not answer must not hold up a failover, so the error only says that there may be more.
 func (w *worker) committedElsewhere(ctx context.Context) (map[string]link.Producers, error) {
+	held := unpromoted(w.topics())
+	w.release(ctx, held, w.gatherSome(ctx, held, reportRequest{Holding: true})) // the leaders answer for what they keep
 	request := commitsRequest{Scope: transactionScope{}}
 	// A failed topic may have records that are not the source's.
 	for _, t := range inState(w.topics(), mirrorapi.Mirroring, mirrorapi.Paused) {
@@ -124,13 +130,79 @@ func (m *Manager) ledIn(scope transactionScope) iter.Seq2[*replica.Partition, in
 func (m *Manager) openTransactions(_ context.Context, scope transactionScope) (map[string][]log.Producer, error) {
 	open := map[string][]log.Producer{}
 	for p, from := range m.ledIn(scope) {
-		for _, known := range p.Log.OpenTransactions() {
-			if known.TxnFirstOffset >= max(from, 0) {
-				open[p.Topic.Name] = append(open[p.Topic.Name], log.Producer{ID: known.ProducerID, Epoch: known.Epoch})
+		undecided, _ := p.Log.UndecidedAtHold(p.Log.HeldAt()) // after an error they are aborted
+		for _, t := range undecided {
+			if t.FirstOffset >= from {
+				open[p.Topic.Name] = append(open[p.Topic.Name], t.Producer)
 			}
 		}
 	}
 	return open, nil
+}
+
+// splitWarnings names the transactions that a failover of the topics may leave incomplete.
+func (w *worker) splitWarnings(ctx context.Context, topics []topic) (warnings []string) {
+	if older, _ := w.brokersWithout(ctx, link.PointsCapability); len(older) > 0 {
+		return []string{fmt.Sprintf("broker %d runs an older gregor, so the last transactions may be committed in only some "+
+			"of their partitions; check what was written in the seconds before the source was lost", older[0])}
+	}
+	if apart := w.outOfStep(ctx); len(apart) > 0 {
+		warnings = append(warnings, "transactions that wrote to these topics may be incomplete, because they were paused, "+
+			"had failed, or are tiered and were far ahead: "+listed(namesOf(apart)))
+	}
+	later := map[string]link.Numbers{}
+	for _, t := range unpromoted(topics) {
+		if t.record.Point.Later != "" {
+			later[t.name] = t.record.Point.Later
+		}
+	}
+	if len(later) == 0 {
+		return warnings
+	}
+	replies, err := askAll(ctx, w.Self(), endingQuestion, later, w.manager.endingProducers)
+	var ids []int64
+	for _, reply := range replies {
+		ids = append(ids, reply.Value...)
+	}
+	slices.Sort(ids)
+	const inexact = "the source cannot tell an exact moment, so "
+	if ids = slices.Compact(ids); len(ids) > 0 {
+		warnings = append(warnings, inexact+"a transaction of each of these producers may be committed in only some of its "+
+			"partitions: "+strings.ReplaceAll(string(link.FormatNumbers(ids)), ",", ", "))
+	}
+	if err != nil || len(replies) < len(w.Self().Cluster().IDs()) {
+		warnings = append(warnings, inexact+"the transactions that were ending then may be incomplete, and not every broker "+
+			"here has named their producers")
+	}
+	return warnings
+}
+
+// outOfStep returns the topics that have not ended their transactions at the same point as the others.
+func (w *worker) outOfStep(ctx context.Context) []topic {
+	topics := unpromoted(w.topics())
+	tiered := slices.DeleteFunc(slices.Clone(topics), func(t topic) bool { return !t.local.Config().RemoteStorageEnable })
+	reports := w.gather(ctx, tiered, false)
+	return slices.DeleteFunc(topics, func(t topic) bool {
+		return !t.record.Point.Passed && !reports[t.name].ReleasedAbove(t.record.Point.Ends)
+	})
+}
+
+// endingProducers returns those whose transactions were under way at a point with the given link.Point.Later, and do
+// not end below it here.
+func (m *Manager) endingProducers(_ context.Context, later map[string]link.Numbers) (ids []int64, _ error) {
+	for name, stored := range later {
+		ends := stored.List()
+		for p := range m.ledIn(transactionScope{name: {}}) {
+			undecided, err := p.Log.UndecidedAtHold(link.OffsetOf(ends, p.Index))
+			if err != nil {
+				return nil, err
+			}
+			for _, t := range undecided {
+				ids = append(ids, t.ID)
+			}
+		}
+	}
+	return api.Distinct(ids), nil
 }
 
 func (m *Manager) findCommits(ctx context.Context, r commitsRequest) (found []log.Producer, last error) {
@@ -141,7 +213,8 @@ func (m *Manager) findCommits(ctx context.Context, r commitsRequest) (found []lo
 		undecided[p.ID] = append(undecided[p.ID], p.Epoch)
 	}
 	for p, from := range m.ledIn(r.Scope) {
-		commits, err := searchCommits(ctx, wholelog.Searching(ctx, p), from, p.Log.EndOffset(), passed(p.Log, undecided))
+		kept := min(p.Log.EndOffset(), p.Log.HeldAt())
+		commits, err := searchCommits(ctx, wholelog.Searching(ctx, p), from, kept, passed(p.Log, undecided))
 		last = cmp.Or(err, last)
 		for _, c := range commits {
 			found = append(found, c)

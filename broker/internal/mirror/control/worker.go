@@ -60,6 +60,7 @@ type worker struct {
 	lastGaps   []inventory.Gap // replaced as a whole; nil until this worker has compared
 
 	// These come from the last round, and are replaced as a whole under mu.
+	lastListing       map[string]remote.Topic
 	lastReaders       remote.Groups
 	lastSubscriptions map[subscription]bool
 }
@@ -96,6 +97,7 @@ func startWorker(m *Manager, name string) *worker {
 	w.superviseSubjects()
 	w.running.Go(w.followSource)
 	w.running.Go(w.followLeaders)
+	w.running.Go(w.followCommits)
 	return w
 }
 
@@ -173,6 +175,7 @@ const (
 	aboutStates  subject = "states"
 	aboutBrokers subject = "brokers"
 	aboutForks   subject = "forks"
+	aboutPoints  subject = "points"
 	aboutTopics  subject = "topics"
 	aboutRecords subject = "fetchers"
 

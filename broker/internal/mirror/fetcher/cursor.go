@@ -151,6 +151,7 @@ func (f *fetcher) store(c *cursor, run run, sourceEnd int64, now time.Time) erro
 		c.assertCopied(run, taken)
 	}
 	f.manager.config.NoteAppend(err)
+	f.manager.noteHold(c.partition)
 	if c.Log.EndOffset() > end {
 		f.noteSkipped(c, end)
 		c.totals.bytes.Add(int64(taken))

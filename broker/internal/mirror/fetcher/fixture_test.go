@@ -102,6 +102,8 @@ func (w *world) boot() {
 		Memory:  40 << 20,
 		Catalog: w.replicas.Catalog(), Dial: w.dial, ReadConfig: w.readConfig, Logger: logger,
 		Sync: context.Context.Err, NoteAppend: func(error) {}, StartsMoved: w.dirs.CheckpointStarts,
+		Truncate: w.dirs.Truncate, UsesPoints: func(context.Context) (bool, error) { return false, nil },
+		ReadPoint: func(context.Context, string, string) (link.Point, error) { return link.Point{}, nil },
 		Source: func(context.Context, string) (s *link.Source, _ error) {
 			w.locked(func() {
 				s = &link.Source{ClusterID: "source", Servers: []string{"source:1"}, Rate: w.rate, Outdated: w.outdated}

@@ -21,6 +21,7 @@ import (
 	"gregor/internal/protocol/mirrorapi"
 	"gregor/internal/protocol/topickey"
 	"gregor/log"
+	"gregor/log/logdir"
 )
 
 const (
@@ -37,6 +38,11 @@ type Config struct {
 	// Sync waits until ReadConfig shows all that was written to the metadata before.
 	Sync       func(context.Context) error
 	ReadConfig replica.ConfigReader
+	// ReadPoint returns the stored point of a topic, and UsesPoints whether all brokers of the cluster obey points.
+	ReadPoint  func(ctx context.Context, link, topic string) (link.Point, error)
+	UsesPoints func(context.Context) (bool, error)
+	// Truncate is logdir.Set.Truncate.
+	Truncate func(logdir.TopicPartition, *log.Follower, int64) error
 	// Admit returns why the disk takes no more bytes from producers, and NoteAppend is told how a write ended.
 	Admit      func(p *replica.Partition, size int) error
 	NoteAppend func(error)
@@ -55,6 +61,7 @@ type Manager struct {
 	goroutines sync.WaitGroup
 	wake       log.Signal
 	startMoved atomic.Bool
+	holding    atomic.Bool  // checkHolds is due
 	connected  atomic.Int64 // fetchers that have a connection
 	converting sync.Mutex   // see upConvert
 	warnings   loglimit.Limiter
@@ -126,11 +133,14 @@ func (m *Manager) schedule() {
 func (m *Manager) run() {
 	var pending []*partition // not yet begun
 	var backoff fetchclient.Backoff
-	var retry, checkpoint <-chan time.Time
+	var retry, checkpoint, holds <-chan time.Time
 	for {
 		select {
 		case <-m.wake:
 		case <-retry:
+		case <-holds:
+			holds = nil
+			m.checkHolds()
 		case <-checkpoint:
 			checkpoint = nil
 			m.startMoved.Store(false)
@@ -150,6 +160,9 @@ func (m *Manager) run() {
 		}
 		if checkpoint == nil && m.startMoved.Load() {
 			checkpoint = time.After(checkpointInterval)
+		}
+		if holds == nil && m.holding.Load() {
+			holds = time.After(holdInterval)
 		}
 	}
 }
@@ -223,16 +236,23 @@ func (m *Manager) beginAll(pending []*partition) []*partition {
 	stored, err := m.readStates(pending)
 	fetched := map[*router][]*partition{}
 	pending = slices.DeleteFunc(pending, func(p *partition) bool {
-		if state, ok := stored[p.Topic.Name]; !ok {
+		state, ok := stored[p.Topic.Name]
+		if !ok {
 			p.setReason(fmt.Errorf("cannot read the state of the topic: %w", err))
 			return false
-		} else if state != p.state {
+		}
+		if state.Topic != p.state {
 			return false // the notification of the change is on its way
 		}
+		if err := p.writer.Release(state.released(p)); err != nil {
+			p.setReason(fmt.Errorf("cannot search the log for the markers of transactions: %w", err))
+			return false
+		}
 		p.confirm()
+		m.noteHold(p)
 		switch p.state.State {
 		case mirrorapi.Stopping:
-			err := p.stop()
+			err := m.stop(p, state.point)
 			m.config.NoteAppend(err)
 			return err == nil
 		case mirrorapi.Mirroring:
@@ -248,29 +268,63 @@ func (m *Manager) beginAll(pending []*partition) []*partition {
 	return pending
 }
 
+// storedState is what the metadata says of a topic.
+type storedState struct {
+	link.Topic
+	point      point
+	usesPoints bool
+}
+
+// released returns the offset below which p holds no commit back.
+func (s storedState) released(p *partition) int64 {
+	if !s.usesPoints {
+		return p.Log.EndOffset()
+	}
+	return link.OffsetOf(s.point.ends, p.Index)
+}
+
 // readStates returns the current states of the partitions' topics, and why any are missing.
-func (m *Manager) readStates(partitions []*partition) (map[string]link.Topic, error) {
+func (m *Manager) readStates(partitions []*partition) (map[string]storedState, error) {
 	ctx, cancel := context.WithTimeout(m.ctx, responseTimeout)
 	defer cancel()
-	failure := m.config.Sync(ctx)
+	if err := m.config.Sync(ctx); err != nil {
+		return nil, err
+	}
+	usesPoints, failure := m.config.UsesPoints(ctx)
 	if failure != nil {
 		return nil, failure
 	}
 	names := topicNames(slices.Values(partitions))
-	configs, errs := make([]map[string]string, len(names)), make([]error, len(names))
+	read, errs := make([]storedState, len(names)), make([]error, len(names))
 	_ = controller.InParallel(len(names), func(i int) error {
-		configs[i], errs[i] = m.config.ReadConfig(ctx, names[i])
+		read[i], errs[i] = m.readState(ctx, names[i])
+		read[i].usesPoints = usesPoints
 		return nil // one topic must not hold up the others
 	})
-	states := make(map[string]link.Topic, len(names))
+	states := make(map[string]storedState, len(names))
 	for i, name := range names {
 		if errs[i] != nil {
 			failure = errs[i]
 		} else {
-			states[name], _ = link.ParseTopic(configs[i][topickey.Mirror])
+			states[name] = read[i]
 		}
 	}
 	return states, failure
+}
+
+// readState reads the point after the keys, so that it is the last one if the topic is stopping.
+func (m *Manager) readState(ctx context.Context, name string) (s storedState, _ error) {
+	keys, err := m.config.ReadConfig(ctx, name)
+	if err != nil {
+		return s, err
+	}
+	var isMirror bool
+	if s.Topic, isMirror = link.ParseTopic(keys[topickey.Mirror]); !isMirror {
+		return s, nil
+	}
+	stored, err := m.config.ReadPoint(ctx, s.Link, name)
+	s.point = pointOf(stored)
+	return s, err
 }
 
 func (m *Manager) routerOf(name string) *router {

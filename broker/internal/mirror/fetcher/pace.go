@@ -16,6 +16,8 @@ const (
 	appendCost = 256
 	// commitPatience is how long one append may hold up the fetcher's other partitions.
 	commitPatience = 2 * time.Second
+	// heldPoll is how often a full window looks at a log that wakes nobody, because its high watermark is held.
+	heldPoll = 2 * time.Millisecond
 )
 
 var errUncommitted = errors.New("waiting for the disk or the followers to store what has been copied")
@@ -42,7 +44,7 @@ func (w *window) add(c *cursor, size int, now time.Time) {
 func (f *fetcher) awaitCommits(ctx context.Context) {
 	for w := &f.window; len(w.appends) > 0; {
 		oldest := w.appends[0]
-		if c := oldest.cursor; c.Log.HighWatermark() < oldest.end && f.session.Has(c) {
+		if c := oldest.cursor; c.Log.ReplicatedEnd() < oldest.end && f.session.Has(c) {
 			if w.bytes <= maxUncommitted {
 				return
 			}
@@ -65,8 +67,16 @@ func (u uncommitted) await(ctx context.Context) bool {
 		if committed, err := u.cursor.WatchHighWatermark(woken, u.end); committed || err != nil {
 			return committed
 		}
+		if u.cursor.Log.ReplicatedEnd() >= u.end {
+			return true
+		}
+		var poll <-chan time.Time
+		if u.cursor.holds() {
+			poll = time.After(heldPoll)
+		}
 		select {
 		case <-woken:
+		case <-poll:
 		case <-ctx.Done():
 			return false
 		}
@@ -81,7 +91,7 @@ func (m *Manager) admit(p *partition, size int) error {
 	if err := p.CheckMinISR(); err != nil {
 		return err
 	}
-	if p.Log.HighWatermark() < p.mustCommit {
+	if p.Log.ReplicatedEnd() < p.mustCommit {
 		return errUncommitted
 	}
 	return m.config.Admit(p.Partition, size)

@@ -1,6 +1,8 @@
 package fetcher
 
 import (
+	"cmp"
+	"errors"
 	"fmt"
 	"iter"
 	"maps"
@@ -30,7 +32,7 @@ type partition struct {
 	// These belong to the goroutine that has the partition.
 	retry      fetchclient.Backoff
 	due        time.Time // of the next attempt
-	mustCommit int64     // nothing more is fetched until the high watermark is here
+	mustCommit int64     // nothing more is fetched until the replicas are here
 	beyondEnd  bool      // the last attempt found that the source ends below this log
 
 	mu sync.Mutex
@@ -44,9 +46,12 @@ type totals struct{ bytes, skipped atomic.Int64 }
 type status struct {
 	progress
 	confirmed, verified bool
+	needsEpoch          bool // the log was cut under this leader epoch
 	reason, failure     string
 	stopped             *log.Stopped
 }
+
+var errNeedsEpoch = errors.New("waiting for the controller to raise the leader epoch")
 
 // failure is an error after which copying must not go on.
 type failure struct{ error }
@@ -63,7 +68,10 @@ func openPartition(local *replica.Partition, state link.Topic, previous *partiti
 	p := &partition{Partition: local, state: state, epoch: epoch, writer: writer}
 	p.sourceStart, p.sourceEnd = -1, -1
 	if previous != nil {
-		previous.update(func(s *status) { p.progress = s.progress })
+		previous.update(func(s *status) {
+			p.progress = s.progress
+			p.needsEpoch = s.needsEpoch && previous.epoch == epoch
+		})
 	}
 	if state.State == mirrorapi.Stopping {
 		p.progress.stop(time.Now().UnixMilli())
@@ -104,13 +112,18 @@ func (p *partition) readLastTimestamp() int64 {
 	return 0
 }
 
-// stop appends the markers that end the mirror. Reports tell when they are committed.
-func (p *partition) stop() error {
+// stop cuts the log at its point, and appends the markers that end the mirror. Reports tell when they are committed, or
+// that they need another leader epoch.
+func (m *Manager) stop(p *partition, at point) error {
 	if invariants.Enabled {
 		p.assertMayWrite(mirrorapi.Stopping)
 	}
+	if ready, err := m.cut(p); !ready {
+		p.setReason(cmp.Or(err, errNeedsEpoch))
+		return err
+	}
 	stopped, err := p.writer.Stop(log.StopOptions{
-		ID: p.Topic.ID, StoresFork: p.state.StoresForks, Committed: p.state.Committed.List(),
+		ID: p.Topic.ID, StoresFork: p.state.StoresForks, Committed: p.committed(at),
 	})
 	if err != nil {
 		p.setReason(fmt.Errorf("cannot append the markers that end the mirror: %w", err))

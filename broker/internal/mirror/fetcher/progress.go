@@ -13,6 +13,7 @@ const freshFor = 2 * time.Second
 type progress struct {
 	sourceStart, sourceEnd int64
 	skipped                int64
+	releasedEarly          int64 // see link.PartitionReport
 	lastBatch              sourceBatch
 
 	lastTimestamp int64 // of the last batch that was copied

@@ -40,9 +40,13 @@ func (p *partition) report(now int64) link.PartitionReport {
 	r := link.PartitionReport{
 		Topic: p.Topic.Name, Partition: p.Index, LeaderEpoch: p.epoch, Generation: -1,
 		SourceStart: s.sourceStart, SourceEnd: s.sourceEnd, LagMs: s.lagMs(now), Skipped: s.skipped,
-		HighWatermark: p.Log.HighWatermark(), End: p.Log.EndOffset(), OpenTransaction: p.hasOpenTransaction(),
+		HighWatermark: p.Log.HighWatermark(), Replicated: p.Log.ReplicatedEnd(), End: p.Log.EndOffset(),
 		LastStable: p.Log.LastStable(), Reason: s.reason, Failure: s.failure,
+		ReleasedEarly: s.releasedEarly, NeedsEpoch: s.needsEpoch,
 	}
+	// In this order, a transaction whose COMMIT marker arrives meanwhile is in one of the two.
+	r.OpenTransaction = p.hasOpenTransaction()
+	r.Holds = p.holds()
 	if err := p.Log.CheckComplete(0, r.End); err != nil {
 		r.Loss, r.FirstMissing = err.Error(), p.Log.FirstMissing(0)
 		// Unless the source is known to have the records, the rest of this copy may be all that is left.
@@ -90,7 +94,7 @@ func (m *Manager) Stats() (all []Stats) {
 			all = append(all, Stats{Link: p.state.Link, Topic: p.Topic.Name})
 		}
 		sum, s := &all[len(all)-1], p.currentStatus()
-		sum.LagRecords += max(s.sourceEnd-max(p.Log.HighWatermark(), s.sourceStart), 0)
+		sum.LagRecords += max(s.sourceEnd-max(p.Log.ReplicatedEnd(), s.sourceStart), 0)
 		sum.Lag = max(sum.Lag, time.Duration(s.lagMs(now))*time.Millisecond)
 		sum.Bytes, sum.Skipped = p.totals.bytes.Load(), p.totals.skipped.Load()
 		if s.failure != "" || p.state.State == mirrorapi.Failed {

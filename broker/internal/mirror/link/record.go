@@ -11,7 +11,7 @@ func RecordPath(link, topic string) string { return TopicsPath(link) + "/" + top
 // ACLsPath has the digests of the ACLs that a link has added.
 func ACLsPath(link string) string { return Path(link) + "/acls" }
 
-// Record is what only the controller needs to know of a topic. It is written before the change of gregor.mirror that it
+// Record is what the link knows of a topic, beside its keys. It is written before the change of gregor.mirror that it
 // belongs to, and means nothing until that has followed. So every mirror topic has one.
 type Record struct {
 	AdoptedAt int64  `json:"adopted_at,omitempty"` // in Unix milliseconds
@@ -26,6 +26,8 @@ type Record struct {
 	// the fork are no loss.
 	Reversed bool    `json:"reversed,omitempty"`
 	History  History `json:"history,omitzero"`
+	// Point is also read by the leaders. Its offsets change only while the topic is mirroring.
+	Point Point `json:"point,omitzero"`
 }
 
 // History says which records of the source's topic came from a third cluster, or from this one.

@@ -21,6 +21,13 @@ type PartitionReport struct {
 	Skipped       int64 `json:"skipped,omitempty"` // offsets that the source deleted before they were copied
 	// OpenTransaction says that the local log has a transaction without its marker.
 	OpenTransaction bool `json:"open_transaction,omitempty"`
+	// Holds says that the high watermark waits below a COMMIT marker for a Point. Replicated is where it would be.
+	Holds      bool  `json:"holds,omitempty"`
+	Replicated int64 `json:"replicated,omitempty"`
+	// ReleasedEarly is the offset below which a tiered partition has released its commits without a Point.
+	ReleasedEarly int64 `json:"released_early,omitempty"`
+	// NeedsEpoch says that a stop has cut the log, and goes on under the next leader epoch.
+	NeedsEpoch bool `json:"needs_epoch,omitempty"`
 	// Verified says that the local log has passed the comparison with the source's current leader.
 	Verified bool `json:"verified,omitempty"`
 
@@ -38,3 +45,6 @@ type PartitionReport struct {
 	Fork    int64                   `json:"fork,omitempty"`
 	Aborted []mirrorapi.Transaction `json:"aborted,omitempty"`
 }
+
+// Copied returns the offset below which all in-sync replicas have the records. Release 0.8 does not send Replicated.
+func (r *PartitionReport) Copied() int64 { return max(r.HighWatermark, r.Replicated) }

@@ -17,6 +17,9 @@ const Capability = "mirror"
 // ForksCapability is what a broker registers that obeys topickey.MirrorForks and Topic.Committed.
 const ForksCapability = "mirror-forks"
 
+// PointsCapability is what a broker registers that takes and obeys a Point.
+const PointsCapability = "mirror-points"
+
 // stopPrefix begins the part that has Topic.Committed. Its presence is Topic.StoresForks.
 const stopPrefix = "forks="
 

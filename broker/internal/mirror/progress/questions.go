@@ -17,6 +17,8 @@ const (
 	AskWaiting protocol.Question[struct{}, []Waiting] = "progress.waiting"
 	// AskCommits gives a broker a moment to complete the commits of transactions that it has decided.
 	AskCommits protocol.Question[struct{}, Commits] = "progress.commits"
+	// AskMoment asks any broker about the named topics, and needs READ on them.
+	AskMoment protocol.Question[[]string, Moment] = "progress.moment"
 	// AskGroupSettings asks any broker for the groups that have keys.
 	AskGroupSettings protocol.Question[struct{}, []GroupSettings] = "progress.group_settings"
 )
@@ -101,4 +103,13 @@ type Commits struct {
 	// The answer covers the Searched ones of all Partitions of __transaction_state.
 	Searched   []int32 `json:"searched,omitempty"`
 	Partitions int     `json:"partitions"`
+}
+
+// Moment is the ends of some topics, at which each transaction has all its COMMIT markers, or none, or is committing.
+type Moment struct {
+	Ends map[string][]int64 `json:"ends"` // -1 where no leader can tell
+	// Committing are the ids of the producers that had only some of their markers. They had written all their records.
+	Committing []int64 `json:"committing,omitempty"`
+	// Mirrors are the topics for which that does not hold, because their transactions are another cluster's.
+	Mirrors []string `json:"mirrors,omitempty"`
 }

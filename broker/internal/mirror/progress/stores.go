@@ -26,6 +26,10 @@ type Stores struct {
 	Shares        *sharecoord.Client
 	Deliveries    *deliverystate.Store
 	Transactions  *txncoord.Coordinator
+	// Self returns the caller with which this broker asks others in its own name.
+	Self func() relay.Caller
+
+	pauses pauses
 }
 
 // Register answers the questions of this package, and protocol.TopicOrigins.
@@ -34,6 +38,8 @@ func (s *Stores) Register(r *relay.Registry) {
 	relay.AnswerWaiting(r, AskDeliveries, s.deliveries)
 	relay.AnswerWaiting(r, AskWaiting, s.waiting)
 	relay.AnswerWaiting(r, AskCommits, s.commits)
+	relay.AnswerWaiting(r, AskMoment, s.moment)
+	relay.AnswerBrokers(r, stepQuestion, s.answerStep)
 	relay.Answer(r, AskGroupSettings, s.groupSettings)
 	relay.Answer(r, protocol.TopicOrigins, s.origins)
 }

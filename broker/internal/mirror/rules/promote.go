@@ -44,8 +44,10 @@ func Obstacle(reports Reports, ends Ends, asked time.Time, quiet time.Duration) 
 			why = r.Reason
 		case !r.Verified:
 			why = "it has not been compared with the source yet"
+		case r.Copied() < end:
+			why = prose.Count(end-r.Copied(), "offset") + " to copy"
 		case r.HighWatermark < end:
-			why = prose.Count(end-r.HighWatermark, "offset") + " to copy"
+			why = "its last transactions wait for the other topics of the link"
 		case r.End != end:
 			why = "the source's end is moving; stop its producers"
 		case r.OpenTransaction:

@@ -27,8 +27,8 @@ func (s *Standstill) Observe(reports map[string]Reports, limited bool, rounds in
 		copy(positions, s.topics[name])
 		topics[name] = positions
 		for i, r := range partitions {
-			if r != nil && r.HighWatermark != positions[i].offset {
-				positions[i] = position{offset: r.HighWatermark}
+			if r != nil && r.Copied() != positions[i].offset {
+				positions[i] = position{offset: r.Copied()}
 				mayWait = true
 			}
 		}
@@ -56,8 +56,8 @@ func whyStill(r *link.PartitionReport, mayWait bool) string {
 		return "its leader has not reported"
 	case r.Reason != "" || mayWait:
 		return r.Reason
-	case r.SourceEnd < 0 || r.SourceEnd > max(r.HighWatermark, r.SourceStart):
-		return fmt.Sprintf("the copy stays at offset %d", r.HighWatermark)
+	case r.SourceEnd < 0 || r.SourceEnd > max(r.Copied(), r.SourceStart):
+		return fmt.Sprintf("the copy stays at offset %d", r.Copied())
 	}
 	return ""
 }

@@ -131,7 +131,8 @@ func (s *Store) controllerConfig(d *logdir.Set) controller.Config {
 	}
 	capabilities := append(topics.Capabilities(s.config.Initial),
 		features.GroupProtocols, features.StreamsGroups, election.Capability, metanode.TombstoneCapability,
-		link.Capability, link.ForksCapability, metanode.CordonCapability, clustersettings.Capability)
+		link.Capability, link.ForksCapability, link.PointsCapability, metanode.CordonCapability,
+		clustersettings.Capability)
 	return controller.Config{
 		BrokerID:       s.NodeID,
 		ClusterID:      d.ClusterID(),

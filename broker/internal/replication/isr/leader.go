@@ -256,3 +256,7 @@ func (l *Leader) LowWatermark(start int64, c Conditions) int64 {
 	}
 	return start
 }
+
+// Cut notes that the leader of a mirror has removed its uncommitted records from end on. The claims of the followers
+// end with the leader epoch, before which the leader appends nothing.
+func (l *Leader) Cut(end int64) { l.start = min(l.start, end) }

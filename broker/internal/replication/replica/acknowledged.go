@@ -41,7 +41,8 @@ func (p *Partition) AcknowledgedEnd() (end int64, unsynced bool) {
 // inheritedEnd returns the end of the records that the only replica had when it began to lead. Any of them may have
 // been acknowledged, but after a crash the high watermark passes them only with the first sync, which can fail.
 func (p *Partition) inheritedEnd() int64 {
-	return min(p.inherited.Load(), p.Log.EndOffset()) // the log may have been truncated since
+	// The log may have been truncated since, and nobody has seen what a mirror holds back.
+	return min(p.inherited.Load(), p.Log.EndOffset(), p.Log.HeldAt())
 }
 
 // EndIsUnconfirmed reports whether the high watermark may be lower than it was under an earlier leader, or before a

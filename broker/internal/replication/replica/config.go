@@ -213,5 +213,6 @@ func LogConfig(t config.Topic, producerExpiryMs int64) log.Config {
 		Compacted:          t.CleanupPolicy.Compact,
 		FileDeleteDelayMs:  t.FileDeleteDelayMs,
 		Tiered:             t.RemoteStorageEnable,
+		Mirror:             t.Mirror != "",
 	}
 }

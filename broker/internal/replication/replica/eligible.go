@@ -61,7 +61,7 @@ func (p *Partition) pendingExclusion(minISR int) Exclusion {
 
 func (p *Partition) fetchesBelowHighWatermark(id int32) bool {
 	return slices.ContainsFunc(p.followers.Followers(), func(f isr.Follower) bool {
-		return f.ID == id && f.End != isr.Unknown && f.End < p.Log.HighWatermark()
+		return f.ID == id && f.End != isr.Unknown && f.End < p.Log.ReplicatedEnd()
 	})
 }
 

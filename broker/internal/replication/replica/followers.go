@@ -121,8 +121,16 @@ func (p *Partition) CanCommit() bool {
 	return p.followers == nil || p.followers.CanCommit(p.conditions())
 }
 
-// EpochStart returns the end of the log when this broker became the leader of a replicated partition, otherwise 0.
+// EpochStart returns the end of the log when this broker became the leader of a replicated partition, otherwise 0. In a
+// mirror it is at most the held offset, which no earlier leader has passed.
 func (p *Partition) EpochStart() int64 {
+	if start := p.endAtElection(); start > 0 {
+		return min(start, p.Log.HeldAt())
+	}
+	return 0
+}
+
+func (p *Partition) endAtElection() int64 {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	if p.followers == nil {
@@ -161,7 +169,7 @@ func (p *Partition) evaluate(c isr.Conditions) {
 // applyRules moves the high watermark and proposes a change of the ISR if one is due. The caller holds mu.
 func (p *Partition) applyRules(c isr.Conditions) {
 	p.Log.LimitHighWatermark(p.limit(c))
-	c.HighWatermark = p.Log.HighWatermark()
+	c.HighWatermark = p.Log.ReplicatedEnd()
 	if p.followers.Propose(c) {
 		p.manager.peers.Propose(p)
 	}

@@ -47,7 +47,7 @@ func (p *Partition) CheckFollowers() {
 	grown := p.Log.Watch(&p.check, p.Log.EndOffset()+1, log.ToLogEnd)
 	c := p.conditions()
 	p.applyRules(c)
-	c.HighWatermark = p.Log.HighWatermark()
+	c.HighWatermark = p.Log.ReplicatedEnd()
 	excluding := p.manager.peers.Exclude != nil && p.pendingExclusion(c.MinISR).Replicas != nil
 	if grown || excluding || !p.followers.Settled(c) {
 		p.check.Wake()

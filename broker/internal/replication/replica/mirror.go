@@ -46,3 +46,14 @@ func (p *Partition) ReplicasReached(end int64) bool {
 	return p.CheckMinISR() == nil && p.limit(p.conditions()) >= end &&
 		!slices.ContainsFunc(p.followers.Followers(), silent)
 }
+
+// NoteCut follows log.MirrorWriter.Cut, which has lowered the end of a leader's log.
+func (p *Partition) NoteCut() {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	end := p.Log.EndOffset()
+	p.inherited.Store(min(p.inherited.Load(), end))
+	if p.followers != nil {
+		p.followers.Cut(end)
+	}
+}

@@ -34,7 +34,7 @@ func (p *Partition) ServePurgeQuery(follower int32, request, response *kmsg.Tags
 	var q PurgeQuery
 	if readPurgeTag(request, &q.Position, &q.Since) && slices.Contains(p.Leadership().Replicas, follower) {
 		below, generation := p.Log.Purged(follower, q.Position, q.Since)
-		setPurgeTag(response, below, generation, max(p.Log.HighWatermark(), p.EpochStart()))
+		setPurgeTag(response, below, generation, max(p.Log.ReplicatedEnd(), p.endAtElection()))
 	}
 }
 

@@ -62,9 +62,10 @@ func (s *session) failoverCommand() *cobra.Command {
 	return o.command(&cobra.Command{
 		Use:   "failover [TOPIC...]",
 		Short: "Make the topics writable now, without the source",
-		Long: `Use this when the source is lost. Records that have not been copied are missing,
-and open transactions are aborted. failover first names what is lacking here.
-Without topics, it stops the whole link.`,
+		Long: `Use this when the source is lost. Records that have not been copied are missing.
+Transactions end at the last point that all topics had reached, and later ones
+are given up. failover first names what is lacking here. Without topics, it
+stops the whole link.`,
 		Example: "  gregor mirror failover\n  gregor mirror failover --dry-run",
 	})
 }
@@ -109,6 +110,10 @@ func (o *stopping) warnBeforeFailover() {
 	for _, t := range o.link.Topics {
 		if t.State != mirrorapi.Promoted {
 			o.warnAll(lagWarnings(t))
+		}
+		if t.Held > 0 {
+			o.Warnf("%s gives up %s that it has copied, because their transactions may be incomplete in other partitions",
+				t.Name, terminal.Count(t.Held, "offset"))
 		}
 	}
 	o.warnAll(retentionWarnings(o.link.Topics))
