@@ -30,7 +30,7 @@
 //	config/schedule     the cron lines of retention schedules
 //	config/systemtopic  the internal topics, and the changes that they refuse
 //	meta                the tree of metadata, the forms of its nodes, and the tree in a local file
-//	meta/boltfile       checks the pages of a bbolt file before it is opened
+//	meta/boltfile       checks the pages of a bbolt file, and opens it without mapping the disk
 //	meta/kraft          reads and writes the metadata log of Apache Kafka
 //
 // For logins, read the first two, and then what they build on:

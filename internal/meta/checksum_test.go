@@ -6,6 +6,7 @@ import (
 	"errors"
 	"os"
 	"path/filepath"
+	"strings"
 	"testing"
 
 	"go.etcd.io/bbolt"
@@ -39,12 +40,24 @@ func TestChangedBitIsFoundOrHarmless(t *testing.T) {
 	}
 }
 
+// mappedFile returns the name of what bbolt has mapped for the database at path, whose base name must be unique.
+func mappedFile(path string) string {
+	descriptors, _ := filepath.Glob("/proc/self/fd/*")
+	for _, descriptor := range descriptors {
+		if name, _ := os.Readlink(descriptor); strings.HasPrefix(name, "/memfd:"+filepath.Base(path)) {
+			return descriptor
+		}
+	}
+	return path
+}
+
 func TestDamageWhileOpen(t *testing.T) {
 	for old, with := range map[string]string{"2592000000": "0592000000", "orders": "orderr"} {
-		path := filepath.Join(t.TempDir(), FileName)
+		path := filepath.Join(t.TempDir(), "damaged-while-open")
 		l, err := OpenLocal(path)
 		succeed(t, err)
 		succeed(t, l.Multi(t.Context(), CreateOp("/orders", []byte("2592000000"), Persistent)))
+		path = mappedFile(path)
 		content, err := os.ReadFile(path)
 		succeed(t, err, os.WriteFile(path, bytes.ReplaceAll(content, []byte(old), []byte(with)), 0o600))
 		if data, _, err := l.Get(t.Context(), "/orders"); !errors.Is(err, ErrDamaged) {

@@ -22,7 +22,8 @@ import (
 // Local is a Tree in one file. It has one user: the process that opened it.
 type Local struct {
 	path string
-	db   *bbolt.DB
+	file *boltfile.File
+	db   *bbolt.DB // used through readTx and writeTx
 
 	now func() time.Time
 
@@ -43,7 +44,6 @@ var _ Tree = (*Local)(nil)
 // StopSyncing turns off all syncs, for a tree with temporary data. No other call may be running.
 func (l *Local) StopSyncing() {
 	l.db.NoSync = true
-	l.db.NoGrowSync = true
 }
 
 // node is what is kept of one node.
@@ -175,9 +175,17 @@ func (l *Local) begin(ctx context.Context, path string) error {
 
 func (l *Local) view(f func(*stage) error) error {
 	return l.guard(func() error {
-		err := l.db.View(func(tx *bbolt.Tx) error { return f(&stage{bucket: tx.Bucket(bucketName())}) })
+		err := l.readTx(func(tx *bbolt.Tx) error { return f(&stage{bucket: tx.Bucket(bucketName())}) })
 		return closedAs(err)
 	})
+}
+
+func (l *Local) readTx(f func(*bbolt.Tx) error) error {
+	return l.file.Read(func() error { return l.db.View(f) })
+}
+
+func (l *Local) writeTx(f func(*bbolt.Tx) error) error {
+	return l.file.Write(func() error { return l.db.Update(f) })
 }
 
 func closedAs(err error) error {
@@ -235,7 +243,7 @@ func (l *Local) run(s *stage, ops []Op) error {
 	}
 	if !writes {
 		return l.guard(func() error {
-			return closedAs(l.db.View(func(tx *bbolt.Tx) error {
+			return closedAs(l.readTx(func(tx *bbolt.Tx) error {
 				s.bucket = tx.Bucket(bucketName())
 				return s.apply(ops)
 			}))
@@ -245,7 +253,7 @@ func (l *Local) run(s *stage, ops []Op) error {
 	s.nodeSums = map[string]uint64{}
 	var refused error
 	err := l.guard(func() error {
-		return closedAs(l.db.Update(func(tx *bbolt.Tx) error {
+		return closedAs(l.writeTx(func(tx *bbolt.Tx) error {
 			bucket, err := tx.CreateBucketIfNotExists(bucketName())
 			if err != nil {
 				return err
@@ -263,7 +271,6 @@ func (l *Local) run(s *stage, ops []Op) error {
 			return s.putChecksum(tx)
 		}))
 	})
-	err = boltfile.ResizeCause(err, l.path)
 	switch {
 	case err == nil:
 		l.sum = s.sum
@@ -280,7 +287,7 @@ func (l *Local) run(s *stage, ops []Op) error {
 // canRetry tells a file that could not grow, where nothing is lost, from a failed sync, after which nothing is known.
 func canRetry(err error) bool {
 	var pe *fs.PathError
-	return errors.As(err, &pe) && (pe.Op == "write" || pe.Op == "truncate") && osfile.NoSpace(err)
+	return errors.As(err, &pe) && pe.Op == "write" && osfile.NoSpace(err)
 }
 
 // publish makes the ephemeral changes visible and tells the watchers.
@@ -332,7 +339,7 @@ func (l *Local) Close() error {
 	l.watchers = nil
 	l.ephemeral = map[string]node{}
 	l.state.Unlock()
-	if err := l.db.Close(); err != nil {
+	if err := l.file.Close(); err != nil {
 		return fmt.Errorf("close %s: %w", l.path, err)
 	}
 	return nil

@@ -6,19 +6,16 @@ import (
 	"io/fs"
 	"os"
 	"path/filepath"
-	"strings"
 	"syscall"
 	"testing"
 
 	"golang.org/x/sys/unix"
-
-	"gregor/internal/meta/boltfile"
 )
 
 func TestOnlyLackOfSpaceIsRetried(t *testing.T) {
 	path := filepath.Join(t.TempDir(), FileName)
 	l := open(t, path)
-	// A copy that is sealed against growth shows how this version of bbolt words a failed resize.
+	// A copy that is sealed against growth shows how this version of bbolt reports a file that cannot grow.
 	fd, err := unix.MemfdCreate("sealed", unix.MFD_ALLOW_SEALING)
 	if err != nil {
 		t.Fatal(err)
@@ -34,17 +31,15 @@ func TestOnlyLackOfSpaceIsRetried(t *testing.T) {
 	half := make([]byte, reserved/2)
 	err = l.Multi(t.Context(), CreateOp("/a", half, Persistent), CreateOp("/b", half, Persistent))
 	restore()
-	wording, ok := strings.CutSuffix(strings.TrimPrefix(fmt.Sprint(err), ErrFailed.Error()+": "), syscall.EPERM.Error())
-	if !ok {
-		t.Fatalf("got %v, want a failed resize", err)
+	cause, ok := errors.AsType[*fs.PathError](err)
+	if !ok || cause.Err != syscall.EPERM {
+		t.Fatalf("got %v, want a failure to grow", err)
 	}
 	for errno, want := range map[syscall.Errno]bool{syscall.ENOSPC: true, syscall.EDQUOT: true, syscall.EIO: false} {
-		for _, err := range []error{errors.New(wording + errno.Error()), &fs.PathError{Op: "write", Path: path, Err: errno}} {
-			if got := canRetry(boltfile.ResizeCause(err, l.path)); got != want {
-				t.Errorf("%v: retried is %v, want %v", err, got, want)
-			}
+		if got := canRetry(&fs.PathError{Op: cause.Op, Path: path, Err: errno}); got != want {
+			t.Errorf("%v: retried is %v, want %v", errno, got, want)
 		}
-		if canRetry(boltfile.ResizeCause(errno, l.path)) {
+		if canRetry(errno) {
 			t.Errorf("an fdatasync that failed with %v is retried", errno)
 		}
 	}

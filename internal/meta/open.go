@@ -29,18 +29,14 @@ func OpenLocal(path string) (*Local, error) {
 	}
 	l := &Local{path: path, now: time.Now, ephemeral: map[string]node{}, watchers: map[string]map[*watcher]struct{}{}}
 	err = l.guard(func() (err error) {
-		l.db, err = bbolt.Open(path, 0o600, &bbolt.Options{
-			Timeout:      time.Nanosecond, // try once: whoever has the file open keeps it
-			FreelistType: bbolt.FreelistMapType,
-			NoStatistics: true,
-		})
+		l.file, l.db, err = boltfile.OpenDB(path, bbolt.Options{FreelistType: bbolt.FreelistMapType})
 		return err
 	})
 	if err != nil {
 		return nil, openError(path, err)
 	}
 	if err := l.resume(checked); err != nil {
-		return nil, openError(path, errors.Join(err, l.db.Close()))
+		return nil, openError(path, errors.Join(err, l.file.Close()))
 	}
 	_ = reserve(path) // see there: the tree works without
 	return l, nil
@@ -69,7 +65,7 @@ func (l *Local) resume(c contents) error {
 	l.sum = c.sum
 	l.nodeSums = c.nodeSums
 	l.born = c.born
-	return l.db.View(func(tx *bbolt.Tx) error {
+	return l.readTx(func(tx *bbolt.Tx) error {
 		if uint64(tx.ID()) != c.transaction {
 			return bolterrors.ErrTimeout
 		}

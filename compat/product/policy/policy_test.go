@@ -48,7 +48,6 @@ func exceptions() map[string]string {
 		"seed compat/faults/replication/campaign_test.go": "the long campaign picks a seed, and prints it",
 
 		// Only text arrives here.
-		"message internal/meta/boltfile/resize.go":                "from bbolt",
 		"message broker/internal/quorum/transport/peer.go":        "from another node, through the transport of Raft",
 		"message broker/internal/tiered/bucket/credentials.go":    "from minio-go",
 		"message cmd/gregor/internal/client/connect/explain.go":   "from franz-go",

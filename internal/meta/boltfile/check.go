@@ -8,7 +8,6 @@ import (
 	"fmt"
 	"os"
 	"slices"
-	"time"
 
 	"go.etcd.io/bbolt"
 	bolterrors "go.etcd.io/bbolt/errors"
@@ -26,8 +25,8 @@ func Check(name string, visit Visitor) (transaction uint64, err error) {
 		return 0, err
 	}
 	defer f.Close()
-	// This only takes the lock: a read-only bbolt looks no further than the meta pages until it is asked to.
-	lock, errLock := bbolt.Open(name, 0, &bbolt.Options{ReadOnly: true, Timeout: time.Nanosecond, NoStatistics: true})
+	// This is for the lock: a read-only bbolt looks no further than the meta pages until it is asked to.
+	lock, _, errLock := OpenDB(name, bbolt.Options{ReadOnly: true})
 	if errLock == nil {
 		defer lock.Close()
 	} else if errors.Is(errLock, bolterrors.ErrTimeout) {
@@ -37,15 +36,23 @@ func Check(name string, visit Visitor) (transaction uint64, err error) {
 	if err := cmp.Or(err, errLock); err != nil {
 		return 0, err
 	}
-	info, err := f.Stat()
+	c, err := newChecker(f, m)
 	if err != nil {
 		return 0, err
 	}
-	if size := m.Pages * uint64(m.PageSize); uint64(info.Size()) < size {
-		return 0, fmt.Errorf("the file ends after %d of %d bytes", info.Size(), size)
-	}
-	c := checker{file: f, pageSize: uint64(m.PageSize), claimed: make([]bool, m.Pages), visit: visit}
+	c.visit = visit
 	return m.Transaction, c.checkFile(m)
+}
+
+func newChecker(f *os.File, m metaPage) (*checker, error) {
+	info, err := f.Stat()
+	if err != nil {
+		return nil, err
+	}
+	if size := m.Pages * uint64(m.PageSize); uint64(info.Size()) < size {
+		return nil, fmt.Errorf("the file ends after %d of %d bytes", info.Size(), size)
+	}
+	return &checker{file: f, pageSize: uint64(m.PageSize), claimed: make([]bool, m.Pages)}, nil
 }
 
 type checker struct {
@@ -61,19 +68,26 @@ type bucket struct {
 	lastKey []byte
 }
 
-func (c *checker) checkFile(m metaPage) error {
+// claimFreePages claims the free list, the pages that it names, and the meta pages.
+func (c *checker) claimFreePages(m metaPage) (free []uint64, err error) {
 	list, err := c.readPage(m.FreeList)
 	if err != nil {
-		return err
+		return nil, err
 	}
-	free, err := list.freePages()
-	if err != nil {
-		return err
+	if free, err = list.freePages(); err != nil {
+		return nil, err
 	}
-	for _, id := range append(free, 0, 1) { // with the meta pages
+	for _, id := range append(free, 0, 1) {
 		if err := c.claim(id); err != nil {
-			return err
+			return nil, err
 		}
+	}
+	return free, nil
+}
+
+func (c *checker) checkFile(m metaPage) error {
+	if _, err := c.claimFreePages(m); err != nil {
+		return err
 	}
 	if err := c.checkTree(new(bucket), m.Root, nil); err != nil {
 		return err

@@ -4,7 +4,6 @@ import (
 	"errors"
 	"os"
 	"path/filepath"
-	"time"
 
 	"go.etcd.io/bbolt"
 
@@ -18,11 +17,11 @@ func Create(path string) error {
 	if err := fsys.Remove(tmp); err != nil && !errors.Is(err, os.ErrNotExist) {
 		return err
 	}
-	db, err := bbolt.Open(tmp, 0o600, &bbolt.Options{Timeout: time.Nanosecond}) // writes and syncs the first pages
+	f, _, err := OpenDB(tmp, bbolt.Options{}) // writes and syncs the first pages
 	if err != nil {
 		return err
 	}
-	if err := db.Close(); err != nil {
+	if err := f.Close(); err != nil {
 		return err
 	}
 	if err := fsys.Rename(tmp, path); err != nil {

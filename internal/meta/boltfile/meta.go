@@ -19,6 +19,7 @@ type metaPage struct {
 }
 
 const (
+	metaPages    = 2
 	metaSize     = 80
 	checksumSize = 8
 )

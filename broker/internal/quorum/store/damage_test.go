@@ -148,15 +148,11 @@ func TestLaterFormat(t *testing.T) {
 }
 
 func TestDamageWhileOpen(t *testing.T) {
-	dir := founded(t)
-	s := open(t, dir)
-	name := file(t, dir, databaseFile)
-	b, err := os.ReadFile(name)
-	check(t, err)
-	f, err := os.OpenFile(name, os.O_WRONLY, 0)
-	check(t, err)
-	_, err = f.Write(replace("in the log", "in the bog")(b))
-	check(t, errors.Join(err, f.Close()))
+	s := open(t, founded(t))
+	var stored raft.Log
+	check(t, s.db.bolt.GetLog(4, &stored))
+	stored.Data = replace("in the log", "in the bog")(stored.Data)
+	check(t, s.db.bolt.StoreLogs([]*raft.Log{&stored})) // below the checksum
 
 	returned := make(chan error, 1)
 	go func() {
@@ -181,7 +177,7 @@ func TestOnlyAFullDiskIsNotFinal(t *testing.T) {
 		final bool
 	}{
 		{&fs.PathError{Op: "write", Err: syscall.ENOSPC}, false},
-		{errors.New("file resize error: truncate raft.db: " + syscall.EDQUOT.Error()), false},
+		{&fs.PathError{Op: "write", Err: syscall.EDQUOT}, false},
 		{&fs.PathError{Op: "write", Err: syscall.EIO}, true},
 		{&fs.PathError{Op: "sync", Err: syscall.ENOSPC}, true},
 		{syscall.ENOSPC, true}, // from fdatasync

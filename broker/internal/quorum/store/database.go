@@ -8,10 +8,8 @@ import (
 	"path/filepath"
 	"sync"
 	"sync/atomic"
-	"time"
 
 	raftboltdb "github.com/hashicorp/raft-boltdb/v2"
-	"go.etcd.io/bbolt"
 
 	"gregor/internal/files/spare"
 	"gregor/internal/meta"
@@ -31,7 +29,7 @@ const (
 // database is raft.db. It implements raft.StableStore here, and raft.LogStore in log.go.
 type database struct {
 	path string // of the quorum directory
-	bolt *raftboltdb.BoltStore
+	bolt *boltStore
 
 	write       sync.Mutex
 	beforeWrite func() error // see Store.BeforeWrite; guarded by write
@@ -69,15 +67,8 @@ func openDatabase(path string, mode openMode) (*database, error) {
 	}
 	db := &database{path: path, failed: make(chan struct{})}
 	db.summary.Store(new(Summary))
-	options := &bbolt.Options{
-		ReadOnly:        mode == readOnly,
-		Timeout:         time.Nanosecond, // try once: whoever has the file open keeps it
-		FreelistType:    bbolt.FreelistMapType,
-		NoStatistics:    true,
-		PreLoadFreelist: true, // so that reading finds the same damage as writing
-	}
 	err := guard(func() (err error) {
-		db.bolt, err = raftboltdb.New(raftboltdb.Options{Path: file, MsgpackUseNewTimeFormat: true, BoltOptions: options})
+		db.bolt, err = openBolt(file, mode == readOnly)
 		return err
 	})
 	return db, err

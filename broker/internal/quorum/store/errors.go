@@ -12,7 +12,6 @@ import (
 	"gregor/broker/internal/quorum/state"
 	"gregor/internal/files/osfile"
 	"gregor/internal/meta"
-	"gregor/internal/meta/boltfile"
 )
 
 // Errors to match with errors.Is. Damage matches [meta.ErrDamaged], and a failed write [meta.ErrFailed].
@@ -59,7 +58,7 @@ func explain(path string, err error) error {
 
 // isDiskFull tells a file that could not grow, where nothing is lost, from a failed sync, after which nothing is known.
 func isDiskFull(err error) bool {
-	cause, ok := errors.AsType[*fs.PathError](boltfile.ResizeCause(err, databaseFile))
+	cause, ok := errors.AsType[*fs.PathError](err)
 	return ok && cause.Op != "sync" && osfile.NoSpace(cause)
 }
 
