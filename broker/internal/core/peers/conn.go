@@ -80,6 +80,7 @@ type Conn struct {
 
 	turn   chan struct{} // holds one token while nobody's request is under way
 	broken atomic.Bool
+	expiry atomic.Pointer[time.Timer] // see closeWhenIdle
 	// of who has the token
 	correlation int32
 	buf         []byte
@@ -200,7 +201,36 @@ func (c *Conn) askVersions(ctx context.Context, peer *dialing.Peer) error {
 // Close ends the connection, and with it the request that is under way.
 func (c *Conn) Close() error {
 	c.broken.Store(true)
+	if expiry := c.expiry.Load(); expiry != nil {
+		expiry.Stop()
+	}
 	return c.conn.Close()
+}
+
+// closeWhenIdle closes the connection once it has had no request for lifetime. It takes the turn for that, so a request
+// that comes at the same moment fails with errNotSent.
+func (c *Conn) closeWhenIdle(lifetime time.Duration) {
+	var look func()
+	lookAfter := func(d time.Duration) {
+		if !c.Broken() {
+			c.expiry.Store(time.AfterFunc(d, look))
+		}
+	}
+	look = func() {
+		select {
+		case <-c.turn:
+			defer func() { c.turn <- struct{}{} }()
+		default:
+			lookAfter(lifetime)
+			return
+		}
+		if left := lifetime - time.Since(c.used); left > 0 {
+			lookAfter(left)
+		} else {
+			_ = c.Close()
+		}
+	}
+	lookAfter(lifetime)
 }
 
 // Broken says that the connection is of no use any more.

@@ -5,11 +5,16 @@ import (
 	"errors"
 	"fmt"
 	"sync"
+	"time"
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 )
 
-// Pool keeps one connection to each broker that it was asked for, for requests such as WriteTxnMarkers. Its methods may be called from any goroutine.
+// idleLifetime is how long a Pool keeps a connection that it does not use. A broker never closes those of its peers.
+const idleLifetime = time.Minute
+
+// Pool keeps one connection to each broker that it was lately asked for, for requests such as WriteTxnMarkers. Its
+// methods may be called from any goroutine.
 type Pool struct {
 	dialer Dialer
 	find   func(id int32) (Broker, bool)
@@ -109,6 +114,7 @@ func (p *Pool) keep(s *slot, id int32, c *Conn, epoch int64) error {
 		return errors.Join(ErrLeft, c.Close())
 	}
 	s.conn, s.epoch = c, epoch
+	c.closeWhenIdle(idleLifetime)
 	return nil
 }
 
