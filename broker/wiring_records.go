@@ -58,7 +58,6 @@ func (b *instance) serveProduce(s *services) *produce.Handler {
 		Refusals:     b.refusals,
 		Now:          b.clock.Stamp,
 		Workspace:    b.newWorkspace(),
-		Spill:        s.server.spill,
 		Schemas:      s.registry.Validator(),
 	})
 	b.router.Add(handler.Routes()...)

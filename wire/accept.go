@@ -110,6 +110,10 @@ func (s *Server) admit(nc net.Conn, l listener) bool {
 	if s.gate != nil {
 		s.gate.add(c)
 	}
+	if !c.plain && !s.watching {
+		s.watching = true
+		s.running.Go(s.watchCalls)
+	}
 	s.running.Add(1)
 	s.mu.Unlock()
 	s.count.connections.Add(1)
@@ -146,11 +150,22 @@ func (s *Server) serveConn(c *conn) {
 		s.exempted--
 	}
 	s.mu.Unlock()
+	if c.orphan != nil {
+		s.releaseOrphan(c.orphan)
+		return
+	}
+	c.stopBeingOpen()
+}
+
+// stopBeingOpen takes a connection whose socket is closed out of the Limits and the statistics.
+func (c *conn) stopBeingOpen() {
 	c.endTrial()
 	if !c.uncounted {
+		c.uncounted = true
 		c.leavePlaces()
 	}
-	s.count.connections.Add(-1) // last: who sees it gone may take its place
+	c.usage.closed.Store(true)
+	c.srv.count.connections.Add(-1) // last: who sees it gone may take its place
 }
 
 // closeLater ends a connection of an address that makes too many, after a delay: an immediate end would be answered by the next attempt.

@@ -139,7 +139,7 @@ func (c *conn) ask(s *slot) (bool, *ending) {
 		s.asked = true
 		c.renewContext()
 	}
-	reply, ok := s.pending.Poll(now)
+	reply, ok := c.poll(s, now)
 	if ok {
 		if reply.Pending != nil {
 			reply = Reply{}
@@ -158,6 +158,11 @@ func (c *conn) ask(s *slot) (bool, *ending) {
 		return false, endBy(reasonHandler, "pending answer is not ready at its deadline", s.req.Key, s.req.Version)
 	}
 	return false, nil
+}
+
+func (c *conn) poll(s *slot, now time.Time) (Reply, bool) {
+	defer c.endCall(c.beginCall(s.req.Key))
+	return s.pending.Poll(now)
 }
 
 // impatient reports whether nobody waits for the pending answers any more.

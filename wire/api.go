@@ -31,6 +31,8 @@ type Request struct {
 	ClientID string // "" for null
 	// Body is decoded; byte slices in it alias the frame and must not be kept after Handle returned.
 	Body kmsg.Request
+	// Spilled is nil unless Body is a Produce request whose records are cut to SpilledPrefix bytes.
+	Spilled *Spilled
 	// Size is the frame's size in bytes.
 	Size int
 	Conn *ConnInfo

@@ -32,9 +32,12 @@ const (
 
 // buffer is a byte slice with an owner: whoever got it from buffers.get gives it back by put, once.
 type buffer struct {
-	b     []byte        // full length
-	class int           // negative: not pooled
-	file  *spill.Buffer // holds b in spilledClass and uploadClass
+	b     []byte // full length
+	class int    // negative: not pooled
+	// In spilledClass and uploadClass, the file has one frame and room for size bytes. b has the start of its header,
+	// and behind that the window through which the rest is received.
+	file *spill.Buffer
+	size int
 }
 
 // buffers is a pool of buffers by size class.
@@ -74,7 +77,7 @@ func (p *buffers) put(b *buffer) {
 		b.file.Free()
 	}
 	if b.isUpload() {
-		p.uploads.Release(int64(len(b.b)))
+		p.uploads.Release(int64(b.size))
 	}
 	if b != nil && b.class >= 0 && (p.keep == 0 || int64(len(b.b)) <= p.keep) {
 		p.pools[b.class].Put(b)

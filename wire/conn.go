@@ -14,11 +14,13 @@ import (
 	"gregor/internal/limits/budget"
 )
 
-// conn is one connection. Only its own goroutine may use it, except for usage, wake and the atomic fields.
+// conn is one connection. Only its own goroutine may use it, except for usage, wake, the atomic fields and makeOrphan.
 type conn struct {
 	srv    *Server
 	nc     net.Conn
 	sock   sock           // how to read without blocking and notice a hangup; see read_linux.go
+	plain  bool           // sock has no raw side
+	orphan *orphan        // nil while it has its socket
 	guard  *guard         // nil on a listener without Protection
 	tls    *transport     // nil without TLS
 	budget *budget.Budget // the server's, or the one for clients that have not logged in
@@ -41,7 +43,7 @@ type conn struct {
 	restricted bool      // only the keys of ServeOnly are served
 	priority   bool      // see Reply.Prioritize
 	exempt     bool      // see Reply.Exempt; priority implies it
-	uncounted  bool      // it is exempt, and has given up its places among the Limits
+	uncounted  bool      // it is exempt or an orphan, and has given up its places among the Limits
 	recheckAt  time.Time // see recheckInterval
 	trial      *trial    // nil unless it is on trial; see brokerRecognizer
 
@@ -49,8 +51,9 @@ type conn struct {
 
 	woken   atomic.Bool   // somebody asked for a look at the pending answers
 	parked  atomic.Bool   // the goroutine blocks, or is about to, and must be interrupted
-	wakeups chan struct{} // interrupts where there is nothing to read; nil where sock can wait by itself
+	wakeups chan struct{} // interrupts a wait outside the socket
 	short   shortWait
+	call    call
 
 	// in holds the received bytes in.buf.b[in.r:in.w] that are not handled yet.
 	in struct {
@@ -89,6 +92,7 @@ type frameState struct {
 	checked  bool // the start of its header is there and allowed
 	fallback bool // ApiVersions at an unknown version
 	token    bool // a SASL token without a header
+	spilled  bool // it is received into a file
 	key      int16
 	decoded  int64 // what handling it takes from the budget; known once it is whole
 	measured bool  // decoded is known
@@ -111,9 +115,8 @@ func newConn(s *Server, nc net.Conn, l listener) *conn {
 	c.wakeFn = c.wake
 	c.frame.waiter.Wake = c.wakeFn
 	c.ctx, c.cancel = context.WithCancel(s.base)
-	if !c.attach(nc) {
-		c.wakeups = make(chan struct{}, 1)
-	}
+	c.plain = !c.attach(nc)
+	c.wakeups = make(chan struct{}, 1)
 	nc.SetWriteDeadline(c.lastActive.Add(s.cfg.IdleTimeout)) //nolint:errcheck // fails when closed, and then the write does too
 	return c
 }
@@ -230,7 +233,7 @@ func (c *conn) whole() bool {
 
 // mayHandle reports whether the answers that are outstanding allow the frame to be handled.
 func (c *conn) mayHandle() bool {
-	return !c.quiet() && c.answers.mayHandle(c.frame.key, c.srv.cfg.MaxPipeline)
+	return !c.quiet() && c.answers.mayHandle(c.frame.key, c.srv.cfg.MaxPipeline) && !c.heldBack()
 }
 
 // muteFor takes nothing from the connection for d from now on, but for the rest of a frame that holds memory.
@@ -312,7 +315,7 @@ func (c *conn) checkFrame() *ending {
 		return e
 	}
 	f := &c.frame
-	h := peekHeader(c.in.buf.b[c.in.r+4:])
+	h := c.header()
 	f.key, f.fallback = h.key, false
 	if c.restricted && !c.passGate(h.key) {
 		c.setReset(true)
@@ -343,18 +346,16 @@ func (c *conn) checkFrame() *ending {
 // handle parses the first frame of c.in, which is complete, passes it to the Handler and queues the reply.
 func (c *conn) handle() {
 	c.first = false
-	r := c.in.r + 4
-	frame := c.in.buf.b[r : r+c.frame.size : r+c.frame.size]
 	s := c.srv.slot()
 	if c.frame.fallback {
 		low, high, _ := c.srv.cfg.Supports(keyAPIVersions)
-		s.req.Key, s.correlation = keyAPIVersions, peekHeader(frame).correlation
+		s.req.Key, s.correlation = keyAPIVersions, c.header().correlation
 		c.consume()
 		c.place(s, Reply{Body: apiVersionsFallback{low, high}})
 		return
 	}
-	if err := c.parse(s, frame); err != nil {
-		h := peekHeader(frame)
+	if err := c.parseFront(s); err != nil {
+		h := c.header()
 		c.last = endBy(reasonUnparsable, err.Error(), h.key, h.version)
 		c.last.noMemory = errors.Is(err, errNoMemory)
 		c.consume()
@@ -397,6 +398,7 @@ func (c *conn) handle() {
 
 // dispatch calls the Handler.
 func (c *conn) dispatch(s *slot) Reply {
+	defer c.endCall(c.beginCall(s.req.Key))
 	reply := c.srv.cfg.Handler.Handle(c.ctx, &s.req)
 	c.deferral.noteHandled(s.req.Size)
 	return reply

@@ -1,7 +1,6 @@
 package wire
 
 import (
-	"maps"
 	"net"
 	"slices"
 	"sync"
@@ -37,9 +36,7 @@ type Connection struct {
 
 // Connections returns the open connections, in no particular order.
 func (s *Server) Connections() []Connection {
-	s.mu.Lock()
-	conns := slices.AppendSeq(make([]*conn, 0, len(s.conns)), maps.Keys(s.conns))
-	s.mu.Unlock()
+	conns := slices.DeleteFunc(s.allConns(), func(c *conn) bool { return c.usage.closed.Load() })
 	list := make([]Connection, len(conns))
 	for i, c := range conns {
 		list[i] = c.usage.snapshot()
@@ -78,6 +75,7 @@ type usage struct {
 	last                         atomic.Int64 // Unix milliseconds << 16 | API key
 	produce, fetch               atomic.Int32 // versions
 	unanswered                   atomic.Bool  // a response may be outstanding
+	closed                       atomic.Bool
 
 	mu    sync.Mutex // a request takes it only if it changes the client id or the software, or completes the login
 	fixed Connection // without the fields above

@@ -25,6 +25,13 @@ func expansion(h header) int64 {
 	return 1
 }
 
+func (c *conn) decodeCharge() int64 {
+	if c.frame.spilled { // its parts are not known before it is skimmed
+		return int64(c.frame.size)*expansion(c.header()) + maxProduceParts*partCost
+	}
+	return decodeCharge(c.in.buf.b[c.in.r+4:][:c.frame.size])
+}
+
 // decodeCharge is what a whole frame above freeDecode takes from the budget while it is handled, its buffer included.
 func decodeCharge(frame []byte) int64 {
 	h := peekHeader(frame)
@@ -58,12 +65,18 @@ var errNoMemory = errors.New("there is memory to convert only")
 
 // checkConvertible refuses a Produce body with a message set that might not fit into memory. The sets are converted one
 // at a time, so only the largest counts.
-func (c *conn) checkConvertible(body []byte, version int16) error {
+func (c *conn) checkConvertible(body []byte, version int16, spilled *Spilled) error {
 	limit := max(freeDecode, c.srv.cfg.MaxDecodedBytes/conversionCost)
-	if c.srv.cfg.Spill == nil || version >= batchProduce || int64(len(body)) <= limit {
+	if c.srv.cfg.Spill == nil || version >= batchProduce || int64(c.frame.size) <= limit {
 		return nil
 	}
-	if _, largest, _ := countParts(body, version); int64(largest) > limit { // checkProduce has found no error
+	_, largest, _ := countParts(body, version) // checkProduce has found no error
+	if spilled != nil {
+		for _, e := range spilled.extents {
+			largest = max(largest, e.size)
+		}
+	}
+	if int64(largest) > limit {
 		return fmt.Errorf("a message set has %d bytes, but %w %d; send smaller batches, "+
 			"or give the broker more memory (gregor.memory.limit.bytes)", largest, errNoMemory, limit)
 	}

@@ -46,7 +46,7 @@ func TestLyingLengths(t *testing.T) {
 				for at := 0; at < 16; at += shorttest.Stride() {
 					for _, fill := range []byte{0, 1, 2} {
 						b := lie(key, version, size, at, fill, kmsgFlexible(key, version))
-						n := allocated(func() { c.parse(new(slot), b) })
+						n := allocated(func() { c.parse(new(slot), b, nil) })
 						if n > uint64(decodeBase+decodeFactor*len(b)) {
 							t.Errorf("key %d version %d size %d offset %d fill %d: %d bytes for a frame of %d", key, version, size, at, fill, n, len(b))
 						}

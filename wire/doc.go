@@ -15,7 +15,8 @@
 // A large Produce request may have a [Precheck], which runs beside the handling of the previous one; see precheck.go.
 //
 // Answers that are ready go out in one write. All whole frames that a peer sent before it closed are handled, and answered as
-// long as no answer that is not ready stands before.
+// long as no answer that is not ready stands before. Such a peer keeps its socket for 20 seconds while a request waits;
+// orphan.go says what becomes of its requests then.
 // A frame that is not a supported, parsable request ends the connection without an answer, after the earlier answers, with a log line that
 // is limited per reason. ApiVersions at an unknown version is answered here (KIP-511).
 //
@@ -37,15 +38,18 @@
 // [Server.ServeOnly], and calls [Server.Restrict] before Shutdown. See also Reply.Prioritize and
 // [Server.TurnAway].
 //
-// Goroutines: Server owns one per listener, one per connection, and one per TLS handshake or Precheck in progress;
-// Shutdown ends and awaits all. TurnAway has one for each connection that it closes. A goroutine that is stuck in a
-// commit is replaced, and ends when the commit does.
+// Goroutines: Server owns one per listener, one per connection, and one per TLS handshake or Precheck in progress.
+// Another looks for orphans. Shutdown ends and awaits all. TurnAway has one for each connection that it closes. A
+// goroutine that is stuck in a commit is replaced, and ends when the commit does.
 //
 // Locks, none of which is held with another, or over a read, a write or a call of the Handler:
 //   - Server.mu: the sets of listeners and connections, and the gate
 //   - budget.Budget.mu: the queue for request memory
 //   - takeover.mu: the commits that run on the goroutines of connections
 //   - pipePool.mu: the pipes through which large sections are spliced
+//   - orphans.mu: the memory of orphans
 //   - limiter.mu: the log windows
 //   - usage.mu: the client id, software and user of one connection
+//
+// call.taking is held while a connection is made an orphan, and comes before all of them.
 package wire

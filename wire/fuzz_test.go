@@ -85,7 +85,7 @@ func FuzzDecode(f *testing.F) {
 		c := &conn{srv: s}
 		n := allocated(func() {
 			sl := new(slot)
-			if c.parse(sl, b) == nil {
+			if c.parse(sl, b, nil) == nil {
 				s.free(sl)
 			}
 		})
@@ -95,7 +95,7 @@ func FuzzDecode(f *testing.F) {
 			if n <= limit {
 				return
 			}
-			n = min(n, allocated(func() { c.parse(new(slot), b) }))
+			n = min(n, allocated(func() { c.parse(new(slot), b, nil) }))
 		}
 		if n > limit {
 			t.Fatalf("%d bytes for a frame of %d", n, len(b))

@@ -46,7 +46,7 @@ func (c *conn) expectsOverlap() bool {
 }
 
 func (f *frameState) mayPrecheck() bool {
-	return f.checked && f.key == keyProduce && f.size >= minPrecheckBytes && !f.waiter.Favored()
+	return f.checked && f.key == keyProduce && f.size >= minPrecheckBytes && !f.waiter.Favored() && !f.spilled
 }
 
 // overlap starts the Precheck of s, the parsed frame at the front of in, and meanwhile handles the previous request. If

@@ -11,6 +11,9 @@ import (
 // start of the next frame, by which that is judged, are asked for, so that nothing of the frame behind is moved to another buffer. The buffer
 // of a large frame grows with what arrives; room is nil when the budget has nothing left for that, and frame.short says how much.
 func (c *conn) room() []byte {
+	if c.in.buf.spilled() {
+		return c.spillRoom()
+	}
 	in := &c.in
 	need := 4 + c.frame.size
 	if !c.frame.checked {
@@ -31,12 +34,15 @@ func (c *conn) room() []byte {
 	} else if !c.startUpload(need) && !c.resize(size) {
 		return nil
 	}
+	if in.buf.spilled() {
+		return c.spillRoom()
+	}
 	return in.buf.b[in.w:min(len(in.buf.b), need)]
 }
 
 // chunk is how much is read when nothing is known of the next frame. A connection that must hold its buffer while it waits takes less.
 func (c *conn) chunk() int {
-	if c.wakeups != nil {
+	if c.plain {
 		return 1 << 10
 	}
 	return chunkSize
@@ -46,7 +52,7 @@ func (c *conn) bufferSize() int {
 	if c.in.buf == nil {
 		return 0
 	}
-	return len(c.in.buf.b)
+	return max(len(c.in.buf.b), c.in.buf.size)
 }
 
 // rebuffer moves what was received to the front of another buffer of at least n bytes, and gives back what that takes less of the budget.
@@ -82,7 +88,7 @@ func (c *conn) vacate() {
 		c.srv.buffers.put(in.buf)
 		in.buf, in.r, in.w = nil, 0, 0
 		c.lower()
-	case in.buf.spilled() && in.r == 0: // its frame is arriving, and a new file for each read would be slow
+	case in.buf.spilled(): // its frame is arriving
 	case have <= len(in.buf.b)/16 && len(in.buf.b) > 1<<10:
 		c.rebuffer(have)
 	}

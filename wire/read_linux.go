@@ -48,10 +48,47 @@ func (c *conn) receive(block bool) (int, error) {
 		return c.receiveTLS(block)
 	}
 	s.block, s.n, s.err = block, 0, nil
-	if err := s.raw.Read(s.readFn); err != nil {
+	if err := c.callRead(); err != nil {
 		return 0, err
 	}
 	return s.n, s.err
+}
+
+// callRead calls readFn until it is done. An orphan has all its bytes, and no descriptor.
+func (c *conn) callRead() error {
+	if c.orphan != nil {
+		c.sock.readFn(0)
+		return nil
+	}
+	return c.sock.raw.Read(c.sock.readFn)
+}
+
+func (c *conn) readBytes(fd uintptr, dst []byte) (int, error) {
+	if o := c.orphan; o != nil {
+		n := copy(dst, o.unread)
+		o.unread = o.unread[n:]
+		return n, nil
+	}
+	return readSocket(fd, dst)
+}
+
+func readSocket(fd uintptr, dst []byte) (int, error) {
+	for {
+		if n, err := unix.Read(int(fd), dst); err != unix.EINTR {
+			return n, err
+		}
+	}
+}
+
+func (c *conn) peekByte(fd uintptr) (int, error) {
+	if c.orphan != nil {
+		return min(len(c.orphan.unread), 1), nil
+	}
+	for {
+		if n, _, err := unix.Recvfrom(int(fd), c.sock.peek[:], unix.MSG_PEEK); err != unix.EINTR {
+			return n, err
+		}
+	}
 }
 
 // tryRead is called by the runtime's poller, first at once and then whenever the socket became readable.
@@ -59,15 +96,10 @@ func (c *conn) tryRead(fd uintptr) bool {
 	s := &c.sock
 	dst := c.room()
 	var err error
-	for {
-		if dst == nil {
-			s.n, _, err = unix.Recvfrom(int(fd), s.peek[:], unix.MSG_PEEK) // the budget is asked only if there is something to read
-		} else {
-			s.n, err = unix.Read(int(fd), dst)
-		}
-		if err != unix.EINTR {
-			break
-		}
+	if dst == nil {
+		s.n, err = c.peekByte(fd) // the budget is asked only if there is something to read
+	} else {
+		s.n, err = c.readBytes(fd, dst)
 	}
 	switch {
 	case err == unix.EAGAIN:
@@ -91,7 +123,7 @@ func (c *conn) tryRead(fd uintptr) bool {
 // hold waits for a hangup of the peer, a wake or a deadline and reads nothing.
 func (c *conn) hold() (int, error) {
 	s := &c.sock
-	if s.raw == nil {
+	if s.raw == nil || c.orphan != nil {
 		return c.holdPlain()
 	}
 	c.vacate()

@@ -12,3 +12,7 @@ func (c *conn) attach(net.Conn) bool { return false }
 func (c *conn) receive(block bool) (int, error) { return c.receivePlain(block) }
 
 func (c *conn) hold() (int, error) { return c.holdPlain() }
+
+func (c *conn) peerHasClosed() bool { return false }
+
+func (c *conn) drainSocket(int64) (unread []byte, lost int) { return nil, 0 }

@@ -30,6 +30,7 @@ const (
 	reasonRestricted
 	reasonMaxConns
 	reasonHandshakeLeft
+	reasonGivenUp
 	reasonCount
 )
 
@@ -84,6 +85,8 @@ func (r reason) String() string {
 		return "connection limit"
 	case reasonHandshakeLeft:
 		return "left during the TLS handshake"
+	case reasonGivenUp:
+		return "closed while requests hang"
 	}
 	return fmt.Sprintf("reason %d", uint8(r))
 }

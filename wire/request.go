@@ -123,16 +123,33 @@ func uvarint(b []byte) (uint32, []byte, bool) {
 	return 0, nil, false
 }
 
+// header returns the start of the header of the frame at the front of in.
+func (c *conn) header() header { return peekHeader(c.in.buf.b[c.in.r+4:]) }
+
+// parseFront is parse for the frame at the front of in.
+func (c *conn) parseFront(s *slot) error {
+	if !c.frame.spilled {
+		start := c.in.r + 4
+		return c.parse(s, c.in.buf.b[start:start+c.frame.size:start+c.frame.size], nil)
+	}
+	frame, spilled, err := c.skimSpilled()
+	if err != nil {
+		return err
+	}
+	return c.parse(s, frame, spilled)
+}
+
 // parse fills the slot from a whole frame whose key and version are supported. The body's byte slices alias the frame.
-func (c *conn) parse(s *slot, frame []byte) error {
+func (c *conn) parse(s *slot, frame []byte, spilled *Spilled) error {
 	h := peekHeader(frame)
 	body := c.srv.newBody(h.key, h.version)
 	if body == nil {
 		return fmt.Errorf("no codec for key %d", h.key)
 	}
 	body.SetVersion(h.version)
-	s.req = Request{Key: h.key, Version: h.version, Body: body, Size: len(frame), Conn: &c.info, Wake: c.wakeFn}
+	s.req = Request{Key: h.key, Version: h.version, Body: body, Size: c.frame.size, Conn: &c.info, Wake: c.wakeFn}
 	s.req.Deferred = &c.deferral.slot
+	s.req.Spilled = spilled
 	s.flexible = body.IsFlexible()
 	h, rest, err := parseHeader(frame, s.flexible)
 	if err != nil {
@@ -148,7 +165,7 @@ func (c *conn) parse(s *slot, frame []byte) error {
 		if err := checkProduce(rest, h.version); err != nil {
 			return err
 		}
-		if err := c.checkConvertible(rest, h.version); err != nil {
+		if err := c.checkConvertible(rest, h.version, spilled); err != nil {
 			return err
 		}
 	}

@@ -27,6 +27,9 @@ func (c *conn) wanted(need int) int {
 		}
 		_, size = classOf(min(need, grown))
 	}
+	if size != c.bufferSize() && c.spills(size) {
+		return max(size, need) // a file does not grow
+	}
 	return size
 }
 
@@ -39,7 +42,7 @@ func (c *conn) resize(size int) bool {
 		}
 		c.held += more
 	}
-	if c.srv.cfg.Spill.Takes(size) {
+	if c.spills(size) {
 		return c.spillFrame(size)
 	}
 	c.rebuffer(size)
@@ -61,8 +64,7 @@ func (c *conn) lower() {
 // reserve asks the budget for what room found short, and for what handling the frame takes beyond its buffer, or looks whether that was granted.
 func (c *conn) reserve() {
 	f := &c.frame
-	waited := f.waiting
-	if waited {
+	if f.waiting {
 		if !c.budget.Granted(&f.waiter) {
 			return
 		}
@@ -72,11 +74,8 @@ func (c *conn) reserve() {
 	}
 	if c.whole() {
 		f.short = 0
-		if waited || !f.measured {
-			c.loadSpilled()
-		}
 		if !f.measured && f.size > freeDecode && !f.token {
-			f.decoded, f.measured = decodeCharge(c.in.buf.b[c.in.r+4:][:f.size]), true
+			f.decoded, f.measured = c.decodeCharge(), true
 		}
 		if more := f.decoded - c.held; more > 0 && c.mayHandle() {
 			f.short = more

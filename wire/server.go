@@ -54,6 +54,9 @@ type Server struct {
 	takeover takeover
 	plain    bool // no raw sides, as on systems without; for tests
 
+	orphans       orphans
+	closedTimeout time.Duration // the constant; tests shorten it
+
 	trials       atomic.Int32  // connections on trial
 	trialTimeout time.Duration // the constant; tests shorten it
 
@@ -75,6 +78,7 @@ type Server struct {
 	mu        sync.Mutex // guards what follows; taken alone
 	listeners []listener
 	serving   bool
+	watching  bool               // watchCalls has been started
 	gate      *gate              // nil without ServeOnly; set before the first connection
 	conns     map[*conn]listener // with the one that each came in on
 	perIP     map[netip.Addr]int // open connections
@@ -105,6 +109,9 @@ func New(cfg Config) (*Server, error) {
 		s.buffers.uploads.Limit = uploadBytes
 	}
 	s.trialTimeout = trialTimeout
+	s.closedTimeout = closedTimeout
+	s.orphans.share = max(cfg.QueuedBytes/4, 16*orphanBytes)
+	s.orphans.byKind = map[callKind]orphanUsage{}
 	s.quiet.log = cfg.Logger
 	s.cores = runtime.GOMAXPROCS(0)
 	s.budget.Limit, s.loginBudget.Limit = cfg.QueuedBytes, loginBytes

@@ -164,7 +164,7 @@ func (c *conn) admit() *ending {
 	if c.info.Session == nil {
 		return nil
 	}
-	h := peekHeader(c.in.buf.b[c.in.r+4:])
+	h := c.header()
 	if err := c.info.Session.Admit(h.key); err != nil {
 		return endBy(reasonNotAdmitted, err.Error(), h.key, h.version)
 	}

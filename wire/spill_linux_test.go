@@ -7,6 +7,7 @@ import (
 	"os"
 	"path/filepath"
 	"slices"
+	"strings"
 	"sync/atomic"
 	"testing"
 	"time"
@@ -25,30 +26,103 @@ func runningWithLittleMemory(t *testing.T, handle handlerFunc, dirs ...string) (
 	return running(t, Config{Handler: handle, Spill: spillArea(dirs), QueuedBytes: 1 << 20, MaxDecodedBytes: 8 << 20})
 }
 
-func mappingsIn(t *testing.T, dir string) int {
-	maps, err := os.ReadFile("/proc/self/maps")
-	if err != nil {
-		t.Error(err)
+// filesIn counts the open files of dir. None may be mapped, because a page fault could wait for the disk.
+func filesIn(t *testing.T, dir string) (n int) {
+	if maps, err := os.ReadFile("/proc/self/maps"); err != nil || bytes.Contains(maps, []byte(dir)) {
+		t.Errorf("a file is mapped, or: %v", err)
 	}
-	return bytes.Count(maps, []byte(dir))
+	descriptors, _ := filepath.Glob("/proc/self/fd/*")
+	for _, descriptor := range descriptors {
+		if name, _ := os.Readlink(descriptor); strings.HasPrefix(name, dir) {
+			n++
+		}
+	}
+	return n
+}
+
+// loaded passes on each request with its records whole.
+func loaded(t *testing.T, next handlerFunc) handlerFunc {
+	return func(ctx context.Context, req *Request) Reply {
+		if req.Spilled == nil {
+			return next(ctx, req)
+		}
+		number := 0
+		for _, topic := range req.Body.(*kmsg.ProduceRequest).Topics {
+			for i, p := range topic.Partitions {
+				records, err := req.Spilled.Load(number)
+				if err != nil || !bytes.Equal(p.Records, records[:min(len(records), SpilledPrefix)]) {
+					t.Errorf("partition %d does not begin with its prefix: %v", number, err)
+				}
+				if p.Records != nil {
+					topic.Partitions[i].Records = append([]byte{}, records...)
+				}
+				req.Spilled.Unload()
+				number++
+			}
+		}
+		return next(ctx, req)
+	}
+}
+
+func TestSpilledFrameIsDecodedLikeAnyOther(t *testing.T) {
+	noise := make([]byte, 3<<20)
+	seedtest.Noise(t).Read(noise)
+	reencode := func(_ context.Context, req *Request) Reply {
+		if req.Spilled == nil {
+			t.Error("the frame is on the heap")
+		}
+		body := req.Body.AppendTo(nil)
+		return Reply{Body: encoded(func(p *Payload) { p.Buf = append(p.Buf, body...) })}
+	}
+	test := func(t *testing.T, _ *Server, c client) {
+		for _, version := range []int16{0, 3, 8, 9, 13} {
+			r := produceRequest(version, -1, 0)
+			r.TransactionID = new("id")
+			r.UnknownTags.Set(7, []byte("tag"))
+			for _, size := range []int{1, SpilledPrefix, SpilledPrefix + 1, 5000, len(noise), 200} {
+				p := kmsg.ProduceRequestTopicPartition{Partition: int32(size), Records: noise[len(noise)-size:]}
+				p.UnknownTags.Set(9, []byte("tag"))
+				r.Topics[0].Partitions = append(r.Topics[0].Partitions, p, kmsg.ProduceRequestTopicPartition{})
+			}
+			r.Topics = append(r.Topics, r.Topics[0])
+			c.send(frame(r, 1))
+			if _, got := c.recv(); !bytes.HasSuffix(got, r.AppendTo(nil)) {
+				t.Errorf("version %d: the request has changed", version)
+			}
+		}
+	}
+	cfg := Config{Handler: loaded(t, reencode), Spill: spillArea([]string{t.TempDir()}), MaxDecodedBytes: 16 << 20}
+	s, addr := running(t, cfg)
+	test(t, s, dial(t, addr))
+	overTLS(t, cfg, test)
+}
+
+func TestMalformedSpilledFrameEndsItsConnection(t *testing.T) {
+	_, addr := runningWithLittleMemory(t, echo, t.TempDir())
+	for _, version := range []int16{3, 9} {
+		whole := frame(produceRequest(version, -1, 3<<20), 1)
+		c := dial(t, addr)
+		c.send(rawFrame(whole[4 : len(whole)-100]))
+		c.closed()
+	}
 }
 
 func TestSpilledFramesAreHandledOneAtATime(t *testing.T) {
 	dir, records := t.TempDir(), make([]byte, 1<<20)
 	seedtest.Noise(t).Read(records)
 	var handled atomic.Int32
-	_, addr := runningWithLittleMemory(t, func(ctx context.Context, req *Request) Reply {
+	_, addr := runningWithLittleMemory(t, loaded(t, func(ctx context.Context, req *Request) Reply {
 		if handled.Add(1) > 1 {
 			t.Error("two frames are handled at once")
 		}
 		defer handled.Add(-1)
 		for _, p := range req.Body.(*kmsg.ProduceRequest).Topics[0].Partitions {
-			if n := mappingsIn(t, dir); n == 0 || !bytes.Equal(p.Records, records) {
-				t.Errorf("there are %d mappings, or the records have changed", n)
+			if n := filesIn(t, dir); n == 0 || !bytes.Equal(p.Records, records) {
+				t.Errorf("there are %d files, or the records have changed", n)
 			}
 		}
 		return echo(ctx, req)
-	}, filepath.Join(dir, "lost"), dir)
+	}), filepath.Join(dir, "lost"), dir)
 	t.Run("clients", func(t *testing.T) {
 		for name, version := range map[string]int16{"message sets": 2, "batches": 9} {
 			t.Run(name, func(t *testing.T) {
@@ -61,8 +135,8 @@ func TestSpilledFramesAreHandledOneAtATime(t *testing.T) {
 			})
 		}
 	})
-	if files, _ := os.ReadDir(dir); len(files) > 0 || mappingsIn(t, dir) > 0 {
-		t.Errorf("the files %v and %d mappings are left", files, mappingsIn(t, dir))
+	if files, _ := os.ReadDir(dir); len(files) > 0 || filesIn(t, dir) > 0 {
+		t.Errorf("the files %v and %d open ones are left", files, filesIn(t, dir))
 	}
 }
 
@@ -93,7 +167,7 @@ func TestSlowUploadHoldsUpNoOther(t *testing.T) {
 	request := frame(produceRequest(9, -1, 6<<20), 1)
 	slow, fast := dial(t, addr), dial(t, addr)
 	slow.send(request[:3<<20])
-	waittest.For(t, func() bool { return mappingsIn(t, dir) == 1 })
+	waittest.For(t, func() bool { return filesIn(t, dir) == 1 })
 
 	fast.send(request)
 	fast.recvIDs(1)
@@ -104,7 +178,7 @@ func TestSlowUploadHoldsUpNoOther(t *testing.T) {
 	slow.Close()
 	fast.Close()
 	waittest.For(t, func() bool {
-		return s.Stats().Connections == 0 && s.buffers.uploads.Used() == 0 && s.budget.Used() == 0 && mappingsIn(t, dir) == 0
+		return s.Stats().Connections == 0 && s.buffers.uploads.Used() == 0 && s.budget.Used() == 0 && filesIn(t, dir) == 0
 	})
 }
 

@@ -74,7 +74,7 @@ func (c *conn) handshake() *ending {
 		result <- c.handshakeEnding(t.conn.HandshakeContext(c.ctx))
 	}()
 	e := <-result
-	t.blocking, t.handshaking = c.wakeups != nil, false
+	t.blocking, t.handshaking = c.plain, false
 	return e
 }
 

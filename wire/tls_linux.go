@@ -13,7 +13,7 @@ func (c *conn) receiveTLS(block bool) (int, error) {
 	for {
 		if t.starved {
 			s.block, s.err = block, nil
-			if err := s.raw.Read(s.readFn); err != nil {
+			if err := c.callRead(); err != nil {
 				return 0, err
 			}
 			if s.err != nil {
@@ -37,10 +37,7 @@ func (c *conn) receiveTLS(block bool) (int, error) {
 func (c *conn) tryReadRecords(fd uintptr) bool {
 	s := &c.sock
 	dst := c.tls.room(c.readAhead())
-	n, err := unix.Read(int(fd), dst)
-	for err == unix.EINTR {
-		n, err = unix.Read(int(fd), dst)
-	}
+	n, err := c.readBytes(fd, dst)
 	c.tls.filled(n)
 	c.in.full = n == len(dst)
 	switch {

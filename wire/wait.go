@@ -36,7 +36,7 @@ func (c *conn) wake() {
 	}
 	c.nc.SetReadDeadline(time.Unix(1, 0)) //nolint:errcheck // fails when closed, and then nobody waits
 	select {
-	case c.wakeups <- struct{}{}: // nil unless the goroutine can wait outside of a read
+	case c.wakeups <- struct{}{}:
 	default:
 	}
 }
@@ -111,7 +111,7 @@ func (c *conn) received(n int, err error) *ending {
 	if n > 0 {
 		c.in.w += n
 		c.frame.received += n
-		if e := c.writeSpilled(); e != nil {
+		if e := c.writeSpilled(n); e != nil {
 			return e
 		}
 		c.lastActive = time.Now()
@@ -155,6 +155,11 @@ func (c *conn) arm(now time.Time, reading bool) {
 	if !c.quietUntil.IsZero() && c.quietUntil.Before(at) {
 		at = c.quietUntil
 	}
+	if c.hangup {
+		if look := now.Add(c.srv.closedTimeout / looksPerTimeout); look.Before(at) {
+			at = look
+		}
+	}
 	if reading && c.takesMemory() {
 		f.window = f.window.Add(now.Sub(f.returned)) // a connection that does not read does not stall
 		f.returned = now
@@ -175,8 +180,11 @@ func (c *conn) takesMemory() bool {
 
 // expired looks at what a deadline can mean for the connection itself; those of pending answers are settle's.
 func (c *conn) expired(now time.Time) *ending {
+	if e := c.expireClosed(now); e != nil {
+		return e
+	}
 	f := &c.frame
-	if c.exempt {
+	if c.exempt && !c.hangup {
 		c.lastActive = now // it is never idle; TCP keepalive finds a peer that is gone
 	}
 	if c.answers.len() == 0 && !f.waiting && c.quietUntil.IsZero() && now.Sub(c.lastActive) >= c.srv.cfg.IdleTimeout {

@@ -3,6 +3,7 @@ package spill
 import (
 	"errors"
 	"fmt"
+	"sync"
 	"sync/atomic"
 
 	"gregor/log/diskroom"
@@ -20,6 +21,7 @@ type Area struct {
 	Dirs []string
 
 	disks atomic.Pointer[followed]
+	large sync.Mutex // see Buffer.Load
 }
 
 type followed struct {
@@ -44,9 +46,9 @@ func (a *Area) Follow(disks Disks, accounts diskroom.Keeper) {
 }
 
 // Takes reports whether a buffer of size bytes is too large for the heap.
-func (a *Area) Takes(size int) bool { return a != nil && size > a.HeapBytes }
+func (a *Area) Takes(size int) bool { return supported && a != nil && size > a.HeapBytes }
 
-// Allocate returns a buffer of size bytes. The caller must free it.
+// Allocate returns an empty buffer with room for size bytes. The caller must free it.
 // It leaves as much disk space again, for the records to be appended.
 func (a *Area) Allocate(size int) (*Buffer, error) { return a.AllocateIfFree(size, 2*int64(size)) }
 
@@ -63,13 +65,12 @@ func (a *Area) AllocateIfFree(size int, free int64) (buffer *Buffer, err error) 
 		if disks != nil {
 			room = diskroom.Of(disks.accounts, dir).Hold(int64(size), nil)
 		}
-		if buffer, err = mapFile(dir, size, free); err != nil {
+		buffer = &Buffer{area: a, room: room, users: 1}
+		if buffer.file, err = createFile(dir, size, free); err != nil {
 			room.Keep() // nothing was written, so no space will come back
 			continue
 		}
-		buffer.room = room
-		buffer.cached = cachedFactor * a.HeapBytes
-		if disks != nil && buffer.file != nil {
+		if disks != nil {
 			buffer.disk = disks.DiskOf(dir)
 		}
 		return buffer, nil

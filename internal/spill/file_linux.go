@@ -10,32 +10,30 @@ import (
 	"gregor/log/vfs"
 )
 
-func mapFile(dir string, size int, free int64) (_ *Buffer, err error) {
-	file, err := os.CreateTemp(dir, ".request-*.tmp")
+const supported = true
+
+func createFile(dir string, size int, free int64) (_ vfs.File, err error) {
+	temporary, err := os.CreateTemp(dir, ".request-*.tmp")
 	if err != nil {
 		return nil, err
 	}
-	defer file.Close()
-	b := &Buffer{}
+	defer temporary.Close()
+	file, err := vfs.OS().Open(temporary.Name())
 	defer func() {
-		if err != nil && b.file != nil {
-			_ = b.file.Close() // nothing was written
+		if err != nil && file != nil {
+			_ = file.Close() // nothing was written
 		}
 	}()
-	b.file, err = vfs.OS().Open(file.Name())
-	if err := errors.Join(err, os.Remove(file.Name())); err != nil {
+	if err := errors.Join(err, os.Remove(temporary.Name())); err != nil {
 		return nil, err
 	}
-	if err := reserve(file, int64(size), free); err != nil {
+	if err := reserve(temporary, int64(size), free); err != nil {
 		return nil, fmt.Errorf("%s: %w", dir, err)
 	}
-	if b.Bytes, err = unix.Mmap(int(file.Fd()), 0, size, unix.PROT_READ|unix.PROT_WRITE, unix.MAP_SHARED); err != nil {
-		return nil, err
-	}
-	return b, nil
+	return file, nil
 }
 
-// reserve allocates the file's blocks, because a write to a mapping cannot return an error.
+// reserve allocates the file's blocks, so that the free space counts them and a full disk shows before the upload.
 func reserve(file *os.File, size, free int64) error {
 	var disk unix.Statfs_t
 	if err := unix.Fstatfs(int(file.Fd()), &disk); err != nil {
@@ -55,9 +53,9 @@ func reserve(file *os.File, size, free int64) error {
 	}
 }
 
-// Free releases the buffer and its disk space.
-func (b *Buffer) Free() {
-	b.room.Keep()            // see diskroom.Account.Hold
-	_ = unix.Munmap(b.Bytes) // fails only if the buffer is not a mapping
-	_ = b.file.Close()       // its contents are not needed
+// allocateOffHeap returns memory that is given back at once, where two large parts on the heap could exceed the limit.
+func allocateOffHeap(size int) ([]byte, error) {
+	return unix.Mmap(-1, 0, size, unix.PROT_READ|unix.PROT_WRITE, unix.MAP_PRIVATE|unix.MAP_ANON)
 }
+
+func freeOffHeap(b []byte) { _ = unix.Munmap(b) } // fails only if b is not a mapping

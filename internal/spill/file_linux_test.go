@@ -12,6 +12,7 @@ import (
 
 	"gregor/internal/testkit/seedtest"
 	"gregor/log/diskturn"
+	"gregor/log/vfs"
 )
 
 func TestBufferTakesTurnsOnlyBesideProducers(t *testing.T) {
@@ -27,24 +28,27 @@ func TestBufferTakesTurnsOnlyBesideProducers(t *testing.T) {
 		t.Fatal(err)
 	}
 	defer b.Free()
-	seedtest.Noise(t).Read(b.Bytes)
-	want := bytes.Clone(b.Bytes)
-	if err := b.Filled(size / 2); err != nil || inTurns() != 0 {
+	want := make([]byte, size)
+	seedtest.Noise(t).Read(want)
+	if err := b.Append(want[:size/2]); err != nil || inTurns() != 0 {
 		t.Errorf("on an idle disk, %d bytes took turns: %v", inTurns(), err)
 	}
 	disks.disk.Awaited(0, 4096, time.Millisecond)
-	if err := errors.Join(b.Filled(size-1), b.Filled(size)); err != nil || inTurns() != size {
+	if err := errors.Join(b.Append(want[size/2:size-1]), b.Append(want[size-1:])); err != nil || inTurns() != size {
 		t.Errorf("%d of %d bytes were written in turns: %v", inTurns(), size, err)
 	}
 
-	_ = unix.Madvise(b.Bytes, unix.MADV_PAGEOUT) // its effect is checked next
+	if raw, err := b.file.(vfs.Descriptor).SyscallConn(); err == nil { // the effect is checked next
+		_ = raw.Control(func(fd uintptr) { _ = unix.Fadvise(int(fd), 0, 0, unix.FADV_DONTNEED) })
+	}
 	if diskturn.Cached(b.file, 0, size/2) || diskturn.Cached(b.file, size-1, 1) {
 		t.Skip("this system does not reclaim the buffer")
 	}
 	disks.disk.Awaited(0, 4096, time.Millisecond)
-	b.Load(size)
-	if loaded := inTurns() - size; loaded < size/2 || !bytes.Equal(b.Bytes, want) {
-		t.Errorf("%d of %d bytes were read in turns, or they have changed", loaded, size)
+	b.Prefetch()
+	got, err := b.Load(0, size)
+	if loaded := inTurns() - size; loaded < size/2 || !bytes.Equal(got, want) {
+		t.Errorf("%d of %d bytes were read in turns, or they have changed: %v", loaded, size, err)
 	}
 }
 

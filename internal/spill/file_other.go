@@ -2,9 +2,12 @@
 
 package spill
 
-func mapFile(_ string, size int, _ int64) (*Buffer, error) {
-	return &Buffer{Bytes: make([]byte, size)}, nil
-}
+import "gregor/log/vfs"
 
-// Free leaves the buffer to the garbage collector.
-func (b *Buffer) Free() { b.room.Keep() }
+const supported = false
+
+func createFile(string, int, int64) (vfs.File, error) { return nil, nil }
+
+func allocateOffHeap(size int) ([]byte, error) { return make([]byte, size), nil }
+
+func freeOffHeap([]byte) {}

@@ -127,8 +127,7 @@ func startLimitedNode(t *testing.T) limitedNode {
 	c.Set = append(c.Set, "gregor.metrics.listener="+n.metrics, "ssl.keystore.type=PEM", "ssl.keystore.location="+key)
 	if c.Cgroup = *cgroup; c.Cgroup == "" {
 		c.Env = []string{"GOMEMLIMIT=192MiB"} // what the broker chooses in such a cgroup
-		// The limit that GOMEMLIMIT implies is a few bytes lower. The requests of 31 MiB would then be spilled, and their
-		// pages would count in the RSS although a cgroup reclaims them.
+		// The limit that GOMEMLIMIT implies is a few bytes lower. The requests of 31 MiB would then be spilled.
 		c.Set = append(c.Set, "gregor.memory.limit.bytes=268435456")
 	}
 	n.Broker = cluster.Start(t, configs, cluster.CleanStop)[0]

@@ -23,7 +23,6 @@ import (
 	"gregor/internal/config"
 	"gregor/internal/config/systemtopic"
 	"gregor/internal/protocol/topickey"
-	"gregor/internal/spill"
 	"gregor/log"
 	"gregor/log/batch"
 	"gregor/wire"
@@ -55,8 +54,6 @@ type Config struct {
 	CountTraffic bool
 	// Workspace bounds the memory of codecs. Nil is no bound.
 	Workspace *workspace.Pool
-	// Spill is nil without a memory limit.
-	Spill *spill.Area
 	// Schemas is nil while the schema registry is off.
 	Schemas *validation.Validator
 }
@@ -147,6 +144,7 @@ func (h *Handler) appendAll(req *request, resp *kmsg.ProduceResponse) (failed er
 	}
 	r := req.body
 	prechecks, _ := req.Prechecked.(*precheck)
+	number := 0 // of the partition within the request
 	for i := range r.Topics {
 		in, out := &r.Topics[i], &resp.Topics[i]
 		out.Topic, out.TopicID = in.Topic, in.TopicID
@@ -159,11 +157,15 @@ func (h *Handler) appendAll(req *request, resp *kmsg.ProduceResponse) (failed er
 			appendErr := err
 			if err == nil {
 				mode := appendMode{followsRefusal: req.followsRefusal(in, &in.Partitions[j])}
-				appendErr = h.appendPartition(req, t, &in.Partitions[j], prechecked, mode, res)
+				if req.Spilled != nil {
+					appendErr = h.appendSpilled(req, t, in.Partitions[j], number, mode, res)
+				} else {
+					appendErr = h.appendPartition(req, t, &in.Partitions[j], prechecked, mode, res)
+				}
 			}
 			req.noteResult(in, &in.Partitions[j], appendErr)
 			if appendErr != nil {
-				h.report(req, in, in.Partitions[j].Records, appendErr)
+				h.report(req, in, in.Partitions[j].Records, req.recordsSize(&in.Partitions[j], number), appendErr)
 				setError(res, appendErr)
 				if r.Version < storageErrorVersion && res.ErrorCode == kerr.KafkaStorageError.Code {
 					res.ErrorCode = kerr.NotLeaderForPartition.Code // which old clients retry on
@@ -172,6 +174,7 @@ func (h *Handler) appendAll(req *request, resp *kmsg.ProduceResponse) (failed er
 			} else {
 				h.config.Refusals.Wrote(req.Request, t.Name)
 			}
+			number++
 		}
 	}
 	return failed

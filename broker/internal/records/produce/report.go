@@ -24,8 +24,8 @@ const (
 	namedJavaVersion = 8
 )
 
-// report records the error of a batch, unless the producer overcomes it by itself.
-func (h *Handler) report(req *request, in *kmsg.ProduceRequestTopic, records []byte, err error) {
+// report records the error of a batch, unless the producer overcomes it by itself. records may be only its start.
+func (h *Handler) report(req *request, in *kmsg.ProduceRequestTopic, records []byte, size int, err error) {
 	if relay.IsRelayed(req.Request) { // the console shows the error to its user
 		return
 	}
@@ -33,7 +33,7 @@ func (h *Handler) report(req *request, in *kmsg.ProduceRequestTopic, records []b
 		return
 	}
 	code := kafkaerr.Of(err)
-	r := refusal.Refusal{Topic: in.Topic, Size: len(records), Error: errorText(err, code), Lost: req.body.Acks == 0}
+	r := refusal.Refusal{Topic: in.Topic, Size: size, Error: errorText(err, code), Lost: req.body.Acks == 0}
 	if t, _ := h.lookup(req.Version, in.Topic, in.TopicID); t != nil {
 		r.Topic, r.Settings = t.Name, t.Config()
 	}
@@ -42,7 +42,7 @@ func (h *Handler) report(req *request, in *kmsg.ProduceRequestTopic, records []b
 		r.Reason, r.TransactionalID = txncoord.RefusalReason(code), *id
 		r.Mark = txncoord.RefusalMark(txn.Producer{ID: header.ProducerID, Epoch: header.ProducerEpoch})
 	} else {
-		r.Reason = reasonOf(err, code, r.Settings, len(records))
+		r.Reason = reasonOf(err, code, r.Settings, size)
 	}
 	switch {
 	case r.Reason == "" && !r.Lost:

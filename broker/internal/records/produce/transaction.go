@@ -12,7 +12,6 @@ import (
 	"gregor/broker/internal/coordinator/txncoord/txn"
 	"gregor/broker/internal/core/api"
 	"gregor/broker/internal/replication/replica"
-	"gregor/internal/spill"
 	"gregor/log/batch"
 	"gregor/wire"
 )
@@ -131,12 +130,12 @@ func (t *transaction) errorForVersion(err *kerr.Error) error {
 // produceWhenPrepared appends the batches once the coordinator has added or verified their partitions. The reply does
 // not allow pipelining, so that later requests cannot overtake this one.
 func (h *Handler) produceWhenPrepared(req request) wire.Reply {
-	spilled, err := holdRecords(req.body, h.config.Spill)
-	if err != nil {
-		return wire.Reply{Close: err.Error()}
+	holdRecords(req.body)
+	if req.Spilled != nil {
+		req.Spilled.Retain()
 	}
 	req.txn.guard.Prepare(req.Wake)
-	return api.Await(&pendingTransaction{handler: h, req: req, spilled: spilled})
+	return api.Await(&pendingTransaction{handler: h, req: req, spilled: req.Spilled})
 }
 
 // pendingTransaction is a request that waits for its guard, and then for its batches to be committed.
@@ -144,12 +143,12 @@ type pendingTransaction struct {
 	handler *Handler
 	req     request       // valid until the last Poll or Cancel
 	commit  wire.Pending  // set once the batches are appended
-	spilled *spill.Buffer // holds the batches until then, if they are too large for the heap
+	spilled *wire.Spilled // holds the batches until then, if they are too large for the heap
 }
 
 func (p *pendingTransaction) freeRecords() {
 	if p.spilled != nil {
-		p.spilled.Free()
+		p.spilled.Release()
 		p.spilled = nil
 	}
 }
