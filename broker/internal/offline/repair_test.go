@@ -11,6 +11,7 @@ import (
 	"gregor/broker"
 	"gregor/broker/internal/quorum/store"
 	"gregor/broker/internal/security/sasl/replay"
+	"gregor/broker/internal/storage/metadatadir"
 	"gregor/broker/internal/testkit/brokertest"
 	"gregor/internal/meta"
 	"gregor/internal/protocol"
@@ -167,8 +168,14 @@ func TestDrainedDirectoryWithTheMetadataIsCopied(t *testing.T) {
 	produceKept(t, b)
 	b.Stop()
 	brokertest.Must(t, os.CopyFS("copy", os.DirFS("a")), os.RemoveAll("a"))
+	if metadatadir.IsCopy("copy") { // not every file system shows it
+		brokertest.Repair(t, "b", "copied_broker", "moved", "metadata.log.dir", "copy")
+	}
 	b = brokertest.Start(t, "b", "metadata.log.dir", "copy")
 	wantKept(t, b)
+	if end := endOf(b, "t"); end != 1 {
+		t.Errorf("after a move, the log ends at offset %d", end)
+	}
 	if ms := b.Topic("t").Config().RetentionMs; ms != 2592000000 {
 		t.Errorf("the retention is %d", ms)
 	}

@@ -59,6 +59,7 @@ func recordLine(sh *shape, offset int64) string { return fmt.Sprint("record ", s
 func startReading(t *testing.T, c client, logs string, shapes []*shape) *reading {
 	dir := t.TempDir()
 	must(t, os.CopyFS(dir, os.DirFS(logs)))
+	gregor(t, "repair", "copied_broker", "moved", "--data-dir", dir, "--yes") // a gap would change the shapes
 	r := &reading{t: t, metricsAddr: harness.FreeAddr(t), consumers: len(shapes)}
 	r.broker = harness.Start(t, harness.Config{Dir: dir, Alone: true, Set: []string{
 		"gregor.metrics.listener=" + r.metricsAddr,

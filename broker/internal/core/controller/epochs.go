@@ -12,6 +12,11 @@ import (
 // BumpLeaderEpochs begins a new leader epoch for every partition that this broker leads, in one step, and changes the given topics accordingly.
 // It is for the start after an unclean stop: what was lost with the old epoch's tail must not be taken for what is written next.
 func (c *Controller) BumpLeaderEpochs(ctx context.Context, topics []Topic) error {
+	return c.RaiseLeaderEpochs(ctx, topics, 1)
+}
+
+// RaiseLeaderEpochs is BumpLeaderEpochs for a step of any size.
+func (c *Controller) RaiseLeaderEpochs(ctx context.Context, topics []Topic, step int32) error {
 	var ops []meta.Op
 	var bumped []*Partition
 	for i := range topics {
@@ -21,8 +26,11 @@ func (c *Controller) BumpLeaderEpochs(ctx context.Context, topics []Topic) error
 			if part.Leader != c.conf.BrokerID {
 				continue
 			}
+			if part.LeaderEpoch > math.MaxInt32-step {
+				return fmt.Errorf("the leader epoch %d of %s-%d is too large to be raised by %d", part.LeaderEpoch, t.Name, p, step)
+			}
 			next := *part
-			next.LeaderEpoch++
+			next.LeaderEpoch += step
 			ops = append(ops, meta.SetOp(meta.PartitionStatePath(t.Name, int32(p)), c.encodeState(&next), part.Version))
 			bumped = append(bumped, part)
 		}
@@ -34,7 +42,7 @@ func (c *Controller) BumpLeaderEpochs(ctx context.Context, topics []Topic) error
 		return fmt.Errorf("raising the leader epochs of %d partitions: %w", len(bumped), err)
 	}
 	for _, p := range bumped {
-		p.LeaderEpoch++
+		p.LeaderEpoch += step
 		p.Version, p.ControllerEpoch = p.Version+1, c.Epoch()
 	}
 	return nil

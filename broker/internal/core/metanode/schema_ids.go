@@ -15,7 +15,7 @@ import (
 // The metadata keeps the highest schema id of each context. Records may carry an id although the registry's topic has
 // no trace of it: after an accepted loss, if another registry has deleted it, or if the topic is new. The registry
 // stays above these ids. Whatever goes on from metadata that may be behind raises all of them: a restore, the failover
-// of a mirror and the recovery of a quorum.
+// of a mirror, the recovery of a quorum and a start on copied files.
 
 // SchemaIDsPath has a node for each context.
 const SchemaIDsPath = "/gregor/retired-schema-ids"
@@ -38,8 +38,8 @@ func SchemaIDPath(schemaContext string) string {
 // SchemaIDBeyond returns an id that a registry which was last seen at id has not reached.
 func SchemaIDBeyond(id int32) int32 { return int32(min(int64(id)+schemaIDJump, math.MaxInt32)) }
 
-// RecoveredSchemaID is SchemaIDBeyond for the recovery of a quorum. A recovered cluster may store no backups, and then
-// be given up for a restore. So its ids begin halfway between those of two restores.
+// RecoveredSchemaID is SchemaIDBeyond for the recovery of a quorum, and for a start on copied files. Either may
+// store no backups, and then be given up for a restore. So its ids begin halfway between those of two restores.
 func RecoveredSchemaID(id int32) int32 {
 	return int32(min(int64(SchemaIDBeyond(id))+schemaIDJump/2, math.MaxInt32))
 }

@@ -210,6 +210,10 @@ func (s *Store) planLogs(
 	if err != nil {
 		return err
 	}
+	// This follows the checks above, so that a move can still be declared after they have refused a start.
+	if err := s.becomeOriginal(ctx, topics); err != nil {
+		return err
+	}
 	d.SetParallel(s.config.Settings.RecoveryThreads())
 	if err := plan.setTopics(topics, s.NodeID); err != nil {
 		return err

@@ -183,6 +183,22 @@ func (n *Node) copiedQuorum(context.Context) ([]decision.Item, error) {
 	}}, nil
 }
 
+// copiedBroker lets the operator declare a move, which nothing on the disk tells from the restore of an older copy.
+func (n *Node) copiedBroker(context.Context) ([]decision.Item, error) {
+	dir := metadatadir.First(n.fs, n.conf)
+	if dir == "" || n.conf.InCluster() || !metadatadir.IsCopy(dir) {
+		return nil, nil
+	}
+	return []decision.Item{{
+		Stake: dir + " is a copy, so the next start skips the offsets and ids that the original may have used since",
+		Choices: []decision.Choice{
+			decision.Advice("if it is a backup, or you are not sure, start the broker"),
+			choice("moved", "only if the broker was stopped for the copy, and has not run since: skip nothing; after an "+
+				"older copy, readers can miss new records", func() error { return metadatadir.MarkOriginal(dir) }),
+		},
+	}}, nil
+}
+
 // restoredSnapshot is for the copies that nothing on the disk gives away. Its choice only makes the node more careful.
 func (n *Node) restoredSnapshot(context.Context) ([]decision.Item, error) {
 	dir, copied := n.intactQuorum()

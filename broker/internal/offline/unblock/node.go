@@ -51,6 +51,7 @@ func (n *Node) sources() map[string]decision.Source {
 	return map[string]decision.Source{
 		"unusable_metadata":   n.unusableMetadata,
 		"damaged_quorum":      n.damagedQuorum,
+		"copied_broker":       n.copiedBroker,
 		"copied_quorum":       n.copiedQuorum,
 		"restored_snapshot":   n.restoredSnapshot,
 		"damaged_commit_log":  n.damagedCommitLogs,

@@ -111,6 +111,9 @@ func (s *starter) finish(ctx context.Context, m *Member, isNew bool) error {
 		return err
 	}
 	s.Listeners.CaughtUp()
+	if err := s.skipIDs(ctx, m.Node); err != nil {
+		return fmt.Errorf("skipping the ids that the original of this copy may have used: %w", err)
+	}
 	if err := store.MarkOriginal(s.MetadataDir); err != nil {
 		s.Logger.Warn("cannot mark the quorum directory as the original; a restore from a backup may go unnoticed", "error", err)
 	}
@@ -145,6 +148,20 @@ func (s *starter) finish(ctx context.Context, m *Member, isNew bool) error {
 		}
 	}
 	return awaitVoters(ctx, m.Node)
+}
+
+// skipIDs is for a copy that has resumed without a leader, as when a whole cluster is restored. No node may then know
+// the newest ids. It must precede MarkOriginal, so that a crash cannot leave it out.
+func (s *starter) skipIDs(ctx context.Context, tree meta.Tree) error {
+	if !s.greeter.current().Copied || s.floor == (rpc.Position{}) {
+		return nil
+	}
+	for {
+		err := recovery.SkipIDs(ctx, tree)
+		if !errors.Is(err, context.DeadlineExceeded) || ctx.Err() != nil {
+			return err
+		}
+	}
 }
 
 // ensureClusterID gives the tree of a new quorum its root paths. Any node may be the first to get here.

@@ -13,5 +13,7 @@
 // older metadata, either could destroy the last copy of a record. So every node of the old generation calls
 // [KeepReplicas] before it opens its logs, which sets such replicas aside.
 //
+// A copy of the metadata may be behind in the same way, and calls [SkipIDs].
+//
 // The package has no locks or goroutines. Its callers have locked the log directories.
 package recovery

@@ -40,7 +40,7 @@ func markIfOverwritten(path string) error {
 
 // birth returns the creation time of raft.db as text, or "" if the file system does not record it.
 func birth(path string) string {
-	nanoseconds, ok := birthTime(filepath.Join(path, databaseFile))
+	nanoseconds, ok := stamp.Birth(filepath.Join(path, databaseFile))
 	if !ok {
 		return ""
 	}

@@ -5,7 +5,8 @@
 // [Beyond] and [Pass] are the rule itself, which a restore applies too. In a running broker, the [Keeper]
 //
 //   - delays the leadership of a log that may be short, and continues the log (leaders.go);
-//   - knows which logs a crash may have shortened, by how the crashed run wrote (doubts.go, last_run.go);
+//   - knows which logs a crash may have shortened, by how the crashed run wrote, and which are in a copy of the
+//     directory (doubts.go, last_run.go);
 //   - stores in the metadata how far each log may have come, and the trims that a replica has missed (bounds.go).
 //
 // A [Report] tells the operator of each loss.

@@ -34,6 +34,8 @@ const (
 	unproven
 	// powerCut is a log that had records only in the page cache of a machine that has restarted since, or may have had.
 	powerCut
+	// copied is a log in a copy of a single broker's directory, whose original may have gone on for any time.
+	copied
 )
 
 // doubts knows the logs that may be short. A doubt ends when its replica leads, or has caught up with a leader.
@@ -267,10 +269,7 @@ func (d *doubts) note() doubtsNote {
 	all := maps.Clone(d.all)
 	d.mu.Unlock()
 	for id, found := range all {
-		if note.Doubts[id.Topic] == nil {
-			note.Doubts[id.Topic] = map[int32]doubt{}
-		}
-		note.Doubts[id.Topic][id.Partition] = found
+		note.add(id, found)
 	}
 	return note
 }

@@ -14,8 +14,8 @@ func TestStoredForms(t *testing.T) {
 		`{"topic":"t","start":90,"start_epoch":3,"ceiling":2000000}`: &limits{
 			Topic: "t", Start: 90, StartEpoch: 3, Ceiling: 2_000_000,
 		},
-		`{"boot":"b","doubts":{"t":{"0":1,"1":2}}}`: &doubtsNote{
-			Boot: "b", Doubts: map[string]map[int32]doubt{"t": {0: unproven, 1: powerCut}},
+		`{"boot":"b","doubts":{"t":{"0":1,"1":2,"2":3}}}`: &doubtsNote{
+			Boot: "b", Doubts: map[string]map[int32]doubt{"t": {0: unproven, 1: powerCut, 2: copied}},
 		},
 		`{"boot":"b","unsynced":{"*":true,"t":false}}`: &doubtsNote{
 			Boot: "b", Unsynced: topicSet{otherTopics: true, "t": false},

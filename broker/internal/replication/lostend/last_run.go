@@ -8,6 +8,9 @@ import (
 	"path/filepath"
 	"strings"
 
+	"gregor/internal/files/spare"
+	"gregor/log/atomicfile"
+	"gregor/log/logdir"
 	"gregor/log/vfs"
 )
 
@@ -75,6 +78,13 @@ type doubtsNote struct {
 	Doubts map[string]map[int32]doubt `json:"doubts,omitempty"`
 }
 
+func (n *doubtsNote) add(id logdir.TopicPartition, found doubt) {
+	if n.Doubts[id.Topic] == nil {
+		n.Doubts[id.Topic] = map[int32]doubt{}
+	}
+	n.Doubts[id.Topic][id.Partition] = found
+}
+
 // LastRun is what DoubtsFile says of the run before this one.
 type LastRun struct {
 	note    doubtsNote
@@ -93,6 +103,22 @@ func ReadLastRun(fsys vfs.FS, dataDir string) *LastRun {
 		r.note, r.damaged = doubtsNote{Boot: unknownBoot}, true
 	}
 	return r
+}
+
+// NoteCopy stores that the logs are in a copy of a single broker's directory, so that each skips offsets before it
+// leads, at this start or a later one. It must precede ReadLastRun.
+func NoteCopy(fsys vfs.FS, dataDir string, logs []logdir.TopicPartition) error {
+	note := ReadLastRun(fsys, dataDir).note
+	note.Doubts = map[string]map[int32]doubt{}
+	for _, id := range logs {
+		note.add(id, copied)
+	}
+	data, _ := json.Marshal(note) // it has only strings and numbers
+	err := spare.Use(dataDir, func() error { return atomicfile.Replace(fsys, filepath.Join(dataDir, DoubtsFile), data) })
+	if err != nil {
+		return err
+	}
+	return fsys.SyncDir(dataDir)
 }
 
 // Unsynced reports whether the logs of a topic were written without syncs, so that a power cut may have taken committed

@@ -192,6 +192,8 @@ func (k *Keeper) decide(ctx context.Context, w *waiter, groups groupEnds) (_ boo
 	}
 	switch doubt := k.doubts.of(w.ID()); {
 	case loss.Cause != "":
+	case doubt == copied:
+		loss.Cause = copiedDirectory
 	case doubt == powerCut:
 		loss.Cause = PowerCut
 	case doubt == unproven && reached > end:
@@ -210,6 +212,9 @@ func (k *Keeper) decide(ctx context.Context, w *waiter, groups groupEnds) (_ boo
 	}
 	if skipsOffsets(w.Topic) {
 		loss.Next = nextOffset(max(end, reached, w.stored.Start), w.stored.Ceiling, loss.Cause == Recovery)
+	}
+	if loss.Cause == copiedDirectory { // its ceiling and its groups are as old as the log
+		loss.Next = max(loss.Next, BeyondUnknown(end))
 	}
 	w.loss = &loss
 	return true, nil
@@ -256,7 +261,9 @@ func (k *Keeper) record(ctx context.Context, ready []*waiter) error {
 		if w.loss == nil {
 			continue
 		}
-		reports = append(reports, *w.loss)
+		if w.loss.Cause != copiedDirectory {
+			reports = append(reports, *w.loss)
+		}
 		if w.loss.Next > 0 {
 			raises = append(raises, raise{partition: w.Partition, to: limits{Ceiling: w.loss.Next + minReserve}})
 		}

@@ -33,6 +33,8 @@ const (
 	Recovery        Cause = "quorum_recovery"
 	PowerCut        Cause = "power_cut"
 	GroupAhead      Cause = "group_ahead"
+	// copiedDirectory is never stored. A copy may lack nothing, and whoever restores one knows how old it is.
+	copiedDirectory Cause = "copied_directory"
 	// BehindBackup is a log that has gone on without records that the backup has.
 	BehindBackup Cause = "behind_backup"
 )

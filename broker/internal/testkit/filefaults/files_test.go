@@ -34,6 +34,7 @@ var files = []struct {
 	{"gregor-sync-points", staysWhole, "where the last sync of each log ended, and how far the commit log is"},
 	{"gregor-meta.db", refusesStart, "the metadata tree of a single broker"},
 	{"gregor-meta.location", staysWhole, "where that file is, if in another directory"},
+	{"gregor-original", staysWhole, "beside that file: its own creation time, which tells the directory from a copy"},
 	{"gregor-settings-lost.txt", keepsWarning, "a note that the metadata was lost and rebuilt"},
 	{"gregor-partitions-lost.txt", keepsWarning, "a note with the partitions of a lost log directory"},
 	{"gregor-quorum/identity.json", staysWhole, "the quorum and this member of it"},

@@ -53,14 +53,16 @@ gives up more than you were shown. ITEM can also be a kind, for all its current 
   unserved_logs     set_aside
 
 With --data-dir or --config, it works on the files of a stopped node instead. Run it as
-the broker's user. It lists what is set aside, and what keeps the node from starting:
+the broker's user. It lists what is set aside, and what affects the node's next start:
 
   unusable_metadata   damaged_quorum      copied_quorum   restored_snapshot
-  damaged_commit_log  older_revocations   future_logins   old_log`,
+  damaged_commit_log  older_revocations   future_logins   old_log
+  copied_broker`,
 		Example: `  gregor repair
   gregor repair 5d41402abc4b accept
   gregor repair missing_offsets accept --topic orders --dry-run
   gregor repair --data-dir /var/lib/gregor
+  gregor repair copied_broker moved --data-dir /var/lib/gregor
   gregor repair 7c211433f020 print --format json | gregor produce saved --format json`,
 		Args:              usage.Args,
 		ValidArgsFunction: cobra.FixedCompletions(kinds, cobra.ShellCompDirectiveNoFileComp),

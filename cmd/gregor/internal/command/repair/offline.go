@@ -19,7 +19,7 @@ import (
 // offlineKinds are those that only a stopped node has.
 var offlineKinds = []string{
 	"unusable_metadata", "damaged_quorum", "copied_quorum", "restored_snapshot", "damaged_commit_log",
-	"old_log", "older_revocations", "future_logins",
+	"old_log", "older_revocations", "future_logins", "copied_broker",
 }
 
 // Settings are the flags that name the settings of a stopped node.
