@@ -62,6 +62,10 @@ func TestRightsOfADeletedUser(t *testing.T) {
 		t.Errorf("the new user has inherited something:\n%s", out)
 	}
 	sh.expect(0, "security acl list"+running, "User:bob")
+
+	sh.expect(0, "security acl create --user alice --operation write --topic pay --deny"+running)
+	sh.expect(0, "user delete alice --yes --with-rights"+running, "Keeps the ACL User:alice DENY WRITE")
+	sh.expect(0, "security acl list"+running, "User:alice")
 }
 
 func TestPruneTakesRightsAwayAndOpensNothing(t *testing.T) {

@@ -30,7 +30,7 @@ type Password struct {
 // Credential names the password of a user for one mechanism.
 type Credential = kmsg.AlterUserSCRAMCredentialsRequestDeletion
 
-// ComparePasswords returns what the cluster has in place of each password. That is zero if it has none or cannot tell.
+// ComparePasswords returns what the cluster has in place of each password. That is zero if it cannot tell.
 func ComparePasswords(
 	ctx context.Context, compare CompareCredentials, passwords []Password,
 ) ([]protocol.CredentialMatch, error) {

@@ -11,7 +11,7 @@ type Credential struct {
 	SaltedPassword []byte `json:"salted_password,omitempty"`
 }
 
-// CredentialMatch is zero if the user has no such credential.
+// CredentialMatch has no iterations if the user has no such credential. A new one is derived from its salt all the same.
 type CredentialMatch struct {
 	Salt       []byte `json:"salt"`
 	Iterations int32  `json:"iterations"`

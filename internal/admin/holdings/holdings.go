@@ -23,15 +23,15 @@ const maxListed = 50
 
 // Holdings are what the names of some users are given.
 type Holdings struct {
-	// ACLs removes the rules that name the users.
+	// ACLs removes the rules that allow the users something. Denials stay, because a name may have other logins.
 	ACLs   acls.Removal
 	Quotas []kmsg.DescribeClientQuotasResponseEntry
 	// QuotasHidden means that the sender may not list quotas.
 	QuotasHidden bool
 
-	users, superUsers []string
-	ofEveryone        []acls.Rule
-	noAuthorizer      bool
+	users, superUsers   []string
+	denials, ofEveryone []acls.Rule
+	noAuthorizer        bool
 }
 
 // Of reads the holdings of users, who need not exist.
@@ -42,9 +42,9 @@ func Of(ctx context.Context, to kmsg.Requestor, verdict protocol.AccessVerdict, 
 	if err != nil && !h.noAuthorizer {
 		return h, fmt.Errorf("listing the ACLs: %w", err)
 	}
-	h.ACLs = acls.PlanRemoval(all, verdict.DeniesByDefault, func(r acls.Rule) bool {
-		return r.Principal != "User:*" && h.isPrincipal(r.Principal)
-	})
+	isOwn := func(r acls.Rule) bool { return r.Principal != "User:*" && h.isPrincipal(r.Principal) }
+	h.ACLs = acls.PlanRemoval(all, verdict.DeniesByDefault, func(r acls.Rule) bool { return isOwn(r) && r.Allows() })
+	h.denials = slices.DeleteFunc(slices.Clone(all), func(r acls.Rule) bool { return !isOwn(r) || r.Allows() })
 	h.ofEveryone = slices.DeleteFunc(all, func(r acls.Rule) bool { return r.Principal != "User:*" })
 	h.superUsers = slices.DeleteFunc(slices.Clone(verdict.SuperUsers), func(p string) bool { return !h.isPrincipal(p) })
 
@@ -93,8 +93,8 @@ func nameIn(entry kmsg.DescribeClientQuotasResponseEntry, kind string) *string {
 // Any reports whether there is something to remove.
 func (h Holdings) Any() bool { return len(h.ACLs.Rules)+len(h.Quotas) > 0 }
 
-// Special reports whether a new user would get more than every other new user.
-func (h Holdings) Special() bool { return h.Any() || len(h.superUsers) > 0 }
+// Special reports whether a new user would differ from every other new user.
+func (h Holdings) Special() bool { return h.Any() || len(h.denials)+len(h.superUsers) > 0 }
 
 // List returns a phrase for each of the users' own ACLs and quotas, such as "the ACL User:alice ALLOW READ on ...".
 func (h Holdings) List() []string {
@@ -137,10 +137,10 @@ func (h Holdings) Rights() (sentences []string) {
 		sentences = append(sentences, "It may do everything, because the broker has no authorizer.")
 	case len(h.superUsers) > 0:
 		sentences = append(sentences, "It may do everything, because it is in super.users.")
-	case len(h.ACLs.Rules)+len(h.ofEveryone) == 0:
+	case len(h.ACLs.Rules)+len(h.denials)+len(h.ofEveryone) == 0:
 		sentences = append(sentences, "No ACL applies to it yet.")
 	}
-	for _, phrase := range slices.Concat(h.List(), listACLs(h.ofEveryone)) {
+	for _, phrase := range slices.Concat(h.List(), listACLs(h.denials), listACLs(h.ofEveryone)) {
 		sentences = append(sentences, "It has "+phrase+".")
 	}
 	return sentences
@@ -154,6 +154,9 @@ func (h Holdings) Effects(remove bool) (sentences []string) {
 		} else {
 			sentences = append(sentences, "Keeps "+phrase+".")
 		}
+	}
+	for _, phrase := range listACLs(h.denials) {
+		sentences = append(sentences, "Keeps "+phrase+", because the name may have another login.")
 	}
 	if remove {
 		for _, phrase := range listACLs(h.ACLs.Placeholders) {

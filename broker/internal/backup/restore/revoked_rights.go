@@ -41,7 +41,11 @@ func (p *plan) dropRevokedRights(newest backup.Tree) {
 		p.notef("The ACL %s %s was removed later, and stays removed. To give it back: %s",
 			r.Principal, r.Describe(), advice.Command("security acl create", r.Flags()...))
 	}
+	inKept := acls.IndexOf(kept)
 	for _, r := range present {
+		if r.Allows() && isKnown(r) && inPast.Grants(r) && !inKept.Grants(r) { // what is left of a right that was narrowed
+			kept = append(kept, r)
+		}
 		if !r.Allows() && !r.IsPlaceholder() && isKnown(r) && !slices.Contains(inPast[r.Resource], r) {
 			kept = append(kept, r)
 			p.notef("The ACL %s %s was added later, and stays. To remove it: %s",

@@ -62,7 +62,7 @@ func TestThePastGivesBackNoAccess(t *testing.T) {
 		"replaced password": {past: "admin=a bob=b", newest: "admin=a bob=c", want: "admin=a bob=c", note: "create bob --replace"},
 		"removed right":     {past: "bob+x eve+x", newest: "bob+x", want: "bob+x", note: "acl create --user eve --operation read --topic x"},
 		"widened right":     {past: "bob+xy", newest: "bob+x*", want: "bob+xy"},
-		"narrowed right":    {past: "bob+x*", newest: "bob+x", want: "", note: "--topic x --prefix"},
+		"narrowed right":    {past: "bob+x*", newest: "bob+x", want: "bob+x", note: "--topic x --prefix"},
 		"denials":           {past: "bob-x", newest: "eve-y", want: "bob-x eve-y", note: "acl delete --user eve --operation read --topic y --deny"},
 		"last ACL":          {past: "bob+x", newest: "eve+x eve+y", setting: open, want: "keeps-this-closed-x keeps-this-closed-y", note: "To open it"},
 		"covered by prefix": {past: "bob+xy eve+x*", newest: "eve+x*", setting: open, want: "eve+x", note: "--topic xy"},

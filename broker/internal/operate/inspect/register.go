@@ -99,7 +99,7 @@ func Register(r *relay.Registry, p Parts) (recorder *history.Recorder, reporter 
 	}
 	access := accessview.Config{
 		NodeID: p.NodeID, ACLs: p.ACLs, Audit: p.Audit, Declared: p.Declared, Connections: p.Connections,
-		NodeLogin: func() *sasl.Login { return nil },
+		NodeLogin: func() *sasl.Login { return nil }, NodeUser: p.Listeners.PeerUser,
 	}
 	if conf.InCluster() {
 		access.NodeLogin = p.Listeners.PeerSCRAMLogin

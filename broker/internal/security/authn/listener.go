@@ -32,9 +32,11 @@ type Listener struct {
 	Name         string
 	Certificates Certificates // nil without TLS
 	Mechanisms   Mechanisms   // nil without SASL
-	Settings     func() *config.Server
-	Audit        *audit.Log
-	Now          func() time.Time
+	// PeerUser returns the user that this broker logs in as at the others, or "". It may be nil.
+	PeerUser func() string
+	Settings func() *config.Server
+	Audit    *audit.Log
+	Now      func() time.Time
 
 	logins, reauthentications outcomes
 	expired                   atomic.Int64

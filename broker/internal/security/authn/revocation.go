@@ -20,19 +20,23 @@ func (s *session) watch(login *revocable.Login) {
 		s.stopWatchingLogin()
 	}
 	s.login = login
-	conn, principal := s.conn, s.principal // the session itself belongs to the connection's goroutine
+	l, conn, principal := s.listener, s.conn, s.principal // the session itself belongs to the connection's goroutine
 	s.stopWatchingLogin = login.Watch(func() {
-		if err := revocationOf(conn, principal, login); err != nil {
+		if err := l.revocationOf(conn, principal, login); err != nil {
 			time.AfterFunc(revocationGrace, func() { conn.Disconnect(err) })
 		}
 	})
 }
 
 // revocationOf returns why a session has to end, or nil. The nodes learn of their new password one after the other,
-// and over these very connections, so those outlive it.
-func revocationOf(conn *wire.ConnInfo, principal api.Principal, login *revocable.Login) error {
+// and over these very connections, so those outlive it. Any administrator can pass for a broker, so the user counts too.
+func (l *Listener) revocationOf(conn *wire.ConnInfo, principal api.Principal, login *revocable.Login) error {
 	err := login.Err()
-	if err == nil || (errors.Is(err, revocable.ErrReplaced) && conn.FromBroker()) {
+	if err == nil {
+		return nil
+	}
+	ofNode := conn.FromBroker() && l.PeerUser != nil && l.PeerUser() == principal.Name
+	if ofNode && errors.Is(err, revocable.ErrReplaced) {
 		return nil
 	}
 	return fmt.Errorf("the session of %s has ended, because %w", principal.String(), err)

@@ -73,7 +73,7 @@ func (s *session) Phase() wire.Phase {
 func (s *session) Admit(key int16) error {
 	switch key := kmsg.Key(key); s.state {
 	case loggedIn:
-		if err := revocationOf(s.conn, s.principal, s.login); err != nil {
+		if err := s.listener.revocationOf(s.conn, s.principal, s.login); err != nil {
 			return err
 		}
 		if s.expires.IsZero() || key == kmsg.SASLHandshake || s.listener.Now().Before(s.expires) {

@@ -26,6 +26,8 @@ func AnswerComparisons(r *relay.Registry, users *scram.Users) {
 				matches[i] = protocol.CredentialMatch{
 					Salt: stored.Salt, Iterations: stored.Iterations, Matches: hmac.Equal(given.StoredKey, stored.StoredKey),
 				}
+			} else {
+				matches[i].Salt = users.Origin(c.User, mechanism)
 			}
 		}
 		return matches, nil

@@ -91,7 +91,10 @@ func (s *Set) loginUsers() *scram.Users { return cmp.Or(s.interim.Load(), &s.use
 func (s *Set) SetTokens(tokens Tokens) { s.tokens.Store(&tokens) }
 
 // SetDecoyKey sets the secret from which the salts of unknown users are derived. Until then it is random.
-func (s *Set) SetDecoyKey(key []byte) { s.decoyKey.Store(&key) }
+func (s *Set) SetDecoyKey(key []byte) {
+	s.decoyKey.Store(&key)
+	s.users.SetKey(key)
+}
 
 // Prepare builds the listeners that the settings describe, and reads the files and keys that they name. Nothing changes
 // until commit is called, and only one commit may run at a time. The error joins a *config.ValueError for each listener

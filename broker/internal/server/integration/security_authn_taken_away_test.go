@@ -124,6 +124,7 @@ func TestSessionEndsWithItsPlainLoginButNodesStayConnected(t *testing.T) {
 		}
 		ofNodes := connections()
 		same, ended := b.DialAs("same"), []*kafkatest.Client{b.DialAs("changed"), b.DialAs("removed"), b.DialAs("node")}
+		kafkatest.Do[*kmsg.WriteTxnMarkersResponse](ended[0], 1, kmsg.NewPtrWriteTxnMarkersRequest()) // as a broker would
 		line := strings.NewReplacer("changed-secret", "other", `"user_node"="node-secret"`, `"user_node"="other"`).
 			Replace(brokertest.PlainUsers("node", "same", "changed"))
 		b.MustReload(append(settings, usersKey, line, "listeners", "SASL_PLAINTEXT://"+cluster.Addrs[0], "node.id", "0",

@@ -47,6 +47,14 @@ func (s *Set) PeerSCRAMLogin() *sasl.Login {
 	return nil
 }
 
+// PeerUser returns the user that this broker logs in as at the others, or "" if no SASL setting names it.
+func (s *Set) PeerUser() string {
+	if l := s.sasl.Listener(s.initial.InterBrokerListener); l != nil {
+		return l.ClientUser(s.peerMechanism())
+	}
+	return ""
+}
+
 // openRest is Open after OpenInterBroker.
 func (s *Set) openRest() error {
 	conf, early := s.settings(), *s.early

@@ -117,7 +117,7 @@ func (s *Set) newListener(p plan, address config.Listener) listener {
 	if l.protocol == config.ProtocolPlaintext {
 		return l
 	}
-	l.authn = &authn.Listener{Name: l.Name, Settings: s.settings, Audit: s.audit, Now: s.now}
+	l.authn = &authn.Listener{Name: l.Name, PeerUser: s.PeerUser, Settings: s.settings, Audit: s.audit, Now: s.now}
 	if l.protocol.TLS() {
 		l.authn.Certificates = p.tls.Listener(l.Name)
 	}

@@ -24,7 +24,9 @@ type Config struct {
 	// Declared returns the state that the next start applies, or nil.
 	Declared func() *declared.State
 	// NodeLogin returns the SCRAM password with which this broker logs in at the others, or nil.
-	NodeLogin   func() *sasl.Login
+	NodeLogin func() *sasl.Login
+	// NodeUser returns the user that it logs in as, or "" if that is not known.
+	NodeUser    func() string
 	Connections func() []wire.Connection
 }
 

@@ -96,12 +96,13 @@ func (c Config) nodesLoseLogin(in protocol.AccessChange) string {
 
 // nodesLoseRight says why a broker that is connected to this one would be refused after a change of ACLs, or returns "".
 func (c Config) nodesLoseRight(policy *acl.Policy, before, after *acl.Set) string {
+	own := c.NodeUser()
 	for _, conn := range c.Connections() {
-		if !conn.FromBroker {
-			continue
-		}
 		q := acl.Question{Operation: api.ClusterAction, Type: api.Cluster().Type, Name: api.Cluster().Name}
 		q.Principal, _ = acl.ParsePrincipal(cmp.Or(conn.User, api.Anonymous().String()))
+		if !conn.FromBroker || (own != "" && q.Principal.Name != own) { // an operator who aborts a transaction looks like one
+			continue
+		}
 		if address, err := netip.ParseAddrPort(conn.Remote.String()); err == nil {
 			q.Host = address.Addr()
 		}

@@ -82,12 +82,12 @@ type Credential struct {
 }
 
 // replaces reports whether c is known to be of another password than old. With an unrelated salt it may be of the same
-// one, which operators set again routinely.
-func (c Credential) replaces(old Credential) bool {
+// one, which operators set again routinely. origin is that of Users.Origin.
+func (c Credential) replaces(old Credential, origin []byte) bool {
 	if bytes.Equal(c.Salt, old.Salt) {
 		return c.Iterations == old.Iterations && !bytes.Equal(c.StoredKey, old.StoredKey)
 	}
-	return scramsalt.Replaces(c.Salt, old.Salt)
+	return scramsalt.Replaces(c.Salt, old.Salt) || scramsalt.Replaces(c.Salt, origin)
 }
 
 // Derive returns the credential of a password. Like Kafka, it does not normalize the password.

@@ -7,6 +7,8 @@ import (
 	"regexp"
 	"strings"
 	"testing"
+
+	"gregor/internal/protocol/scramsalt"
 )
 
 // The example of RFC 7677.
@@ -93,4 +95,26 @@ func FuzzDecode(f *testing.F) {
 			}
 		}
 	})
+}
+
+func TestUnseenDeletionEndsALogin(t *testing.T) {
+	var users Users
+	users.SetKey([]byte("key"))
+	set := func(password string, salt []byte) {
+		c, err := SHA256.Derive(password, salt, MinIterations)
+		if err == nil {
+			err = users.Set("app", map[string]string{SHA256.String(): c.Encode()})
+		}
+		if err != nil {
+			t.Fatal(err)
+		}
+	}
+	set("by Kafka's tool", NewSalt())
+	for _, password := range []string{"created again", "and again"} {
+		_, login := users.Login("app", SHA256)
+		set(password, scramsalt.For(users.Origin("app", SHA256), false))
+		if login.Err() == nil {
+			t.Errorf("a login has outlived the password %q", password)
+		}
+	}
 }

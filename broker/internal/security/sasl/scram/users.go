@@ -20,6 +20,7 @@ type Users struct {
 	mu          sync.RWMutex
 	credentials map[account]held
 	shapes      map[shape]int // how many credentials have each
+	key         []byte        // of Origin
 }
 
 type account struct {
@@ -56,6 +57,26 @@ func shapeOf(m Mechanism, c Credential) shape {
 	return s
 }
 
+// SetKey sets the cluster's secret for Origin.
+func (u *Users) SetKey(key []byte) {
+	u.mu.Lock()
+	defer u.mu.Unlock()
+	u.key = key
+}
+
+// Origin returns what stands for the previous salt of a user who has no credential. A broker that lags may see neither
+// the deletion of a user nor its creation, but only that the salt comes from here again.
+func (u *Users) Origin(user string, m Mechanism) []byte {
+	u.mu.RLock()
+	defer u.mu.RUnlock()
+	return u.origin(account{user, m})
+}
+
+func (u *Users) origin(a account) []byte {
+	seed, _ := hkdf.Key(sha256.New, u.key, nil, "origin"+a.mechanism.String()+a.user, scramsalt.SeedBytes) // the length is valid
+	return scramsalt.FromSeed(seed)
+}
+
 // Set replaces the credentials of a user with those in the user's configuration. A credential that cannot be used is
 // removed, and named in the error. It ends the logins that the change takes away.
 func (u *Users) Set(user string, config map[string]string) (err error) {
@@ -89,7 +110,7 @@ func (u *Users) put(a account, c Credential) {
 	login := old.login
 	if !existed {
 		login = revocable.New()
-	} else if c.replaces(old.Credential) {
+	} else if c.replaces(old.Credential, u.origin(a)) {
 		login = login.Replace()
 	}
 	u.remove(a)

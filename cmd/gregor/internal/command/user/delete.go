@@ -29,7 +29,7 @@ connections. It lists their ACLs and quotas, which stay without --with-rights.`,
 		Args:    usage.Args,
 	})
 	ifExists := c.Flags().Bool("if-exists", false, "succeed if a user does not exist")
-	rights := c.Flags().Bool("with-rights", false, "delete the users' ACLs and quotas too")
+	rights := c.Flags().Bool("with-rights", false, "delete the users' ACLs and quotas too, except denials")
 	force := question.AddForceFlag(c)
 	c.RunE = s.run(func(ctx context.Context, users store, args []string) error {
 		names := admin.Unique(args)
