@@ -4,6 +4,7 @@ import (
 	"context"
 	"log/slog"
 	"sync"
+	"sync/atomic"
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 
@@ -102,6 +103,7 @@ type Admin struct {
 	assigner  Assigner // nil without a cluster
 
 	createFailures, brokerWaits loglimit.Limiter
+	autoCreations               atomic.Int32
 
 	excusing sync.Mutex // held over the metadata calls that write tombstones for brokers; taken before mu
 

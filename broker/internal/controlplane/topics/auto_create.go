@@ -18,6 +18,10 @@ import (
 	"gregor/internal/config/systemtopic"
 )
 
+// maxAutoCreations is how many Metadata requests may wait for a new topic. They hang with a disk, and too many that
+// hang make the server hold back the Metadata requests of all new clients.
+const maxAutoCreations = 32
+
 // AutoCreate creates a topic that a client has asked for by name, if both the client and the settings allow that.
 // The client's right and quota are checked here, because the controller sees only this broker.
 func (a *Admin) AutoCreate(ctx context.Context, req api.Request, name string, allowed bool) error {
@@ -27,6 +31,10 @@ func (a *Admin) AutoCreate(ctx context.Context, req api.Request, name string, al
 	}
 	if err := cmp.Or(req.CheckTopicOrCluster(api.Create, name), invalid); err != nil {
 		return err
+	}
+	defer a.autoCreations.Add(-1)
+	if a.autoCreations.Add(1) > maxAutoCreations {
+		return kerr.LeaderNotAvailable // the client asks again
 	}
 	var err error
 	if systemtopic.IsInternal(name) {
