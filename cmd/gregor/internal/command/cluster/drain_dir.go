@@ -67,6 +67,7 @@ func dirDrained(d reassign.DirDrain, stillCordoned []string) advice.Text {
 	}
 	return advice.Textf("%s is cordoned and has no replicas. To remove it, stop the broker. If it holds the metadata, "+
 		"gregor-meta.db or gregor-quorum, copy the whole directory to a disk that stays, and set metadata.log.dir to "+
-		"the copy. Take it out of log.dirs and metadata.log.dir, and start the broker. Then end the cordon with %s",
+		"the copy. Take it out of log.dirs and metadata.log.dir. If you have copied gregor-meta.db, declare that with "+
+		"gregor repair copied_broker moved --config FILE. Start the broker, and then end the cordon with %s",
 		d.Dir, advice.Command("config set", uncordon...))
 }
