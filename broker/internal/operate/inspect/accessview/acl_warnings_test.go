@@ -9,6 +9,7 @@ import (
 	"gregor/broker/internal/core/api"
 	"gregor/broker/internal/security/acl"
 	"gregor/broker/internal/security/audit"
+	"gregor/wire"
 )
 
 // parse reads "permission principal operation type name host". A name that ends in + is a prefix.
@@ -48,13 +49,13 @@ func TestWarnings(t *testing.T) {
 		{rules: mine, edit: "-" + mine, super: true},
 		{rules: mine + ";allow me all cluster kafka-cluster", edit: "-" + mine},
 		{rules: mine, edit: "+" + mine, want: []string{"exists already"}},
-		{rules: mine, edit: "+deny * all cluster kafka-cluster", want: []string{"locks you out", "CLUSTER_ACTION"}},
+		{rules: mine, edit: "+deny * all cluster kafka-cluster", want: []string{"locks you out"}},
 		{rules: mine, edit: "+deny me alter cluster kafka-cluster 10.0.0.0/8", want: []string{"locks you out"}},
 		{rules: mine, edit: "+deny me alter cluster kafka-cluster 192.0.2.1"},
 		{rules: "allow me read topic *", edit: "+deny me all topic pay+", want: []string{"lose READ, DESCRIBE on"}},
 		{
 			open: true, edit: "+allow bob describe cluster kafka-cluster",
-			want: []string{"locks you out", "first ACL", "CLUSTER_ACTION"},
+			want: []string{"locks you out", "first ACL"},
 		},
 		{open: true, rules: "allow bob read topic t", edit: "-allow bob read topic t", want: []string{"last ACL"}},
 		{open: true, rules: "allow bob read topic t;allow bob read topic t+", edit: "-allow bob read topic t"},
@@ -73,6 +74,26 @@ func TestWarnings(t *testing.T) {
 		if !ok {
 			t.Errorf("%+v: got %q, locks out %t, error %v", tc, got.Warnings, got.LocksOut, err)
 		}
+	}
+}
+
+func TestOnlyTheNodesUserCountsAsANode(t *testing.T) {
+	remote := &net.TCPAddr{IP: net.IPv4(10, 1, 2, 3)}
+	c := Config{
+		NodeUser: func() string { return "node" },
+		Connections: func() []wire.Connection {
+			return []wire.Connection{
+				{User: "User:ops", FromBroker: true, Remote: remote}, {User: "User:node", FromBroker: true, Remote: remote},
+			}
+		},
+	}
+	const ops, node = "allow ops all cluster kafka-cluster", "allow node all cluster kafka-cluster"
+	before := setOf(t, ops+";"+node)
+	if got := c.nodesLoseRight(new(acl.Policy), before, setOf(t, node)); got != "" {
+		t.Errorf("without the right of ops: %s", got)
+	}
+	if got := c.nodesLoseRight(new(acl.Policy), before, setOf(t, ops)); !strings.Contains(got, "as User:node") {
+		t.Errorf("without the right of the nodes: %q", got)
 	}
 }
 
