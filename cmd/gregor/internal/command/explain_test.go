@@ -36,7 +36,7 @@ func TestExplainTxn(t *testing.T) {
 	beginTransaction(t, b, "payments")
 	explain.Prints(`Transaction "payments" of client "shop" at 127.0.0.1:`, "txn")
 	explain.Prints("\norders 0 0 1 open ", "txn")
-	explain.Prints(" 0 payments\n\nTo abort a transaction and discard its records:\n gregor cluster txn abort payments -b "+explain.Flags[1]+"\n",
+	explain.Prints(" 0 payments\n\nTo abort a transaction:\n gregor cluster txn abort payments -b "+explain.Flags[1]+"\n",
 		"txn", "payments")
 	explain.Fails("did you mean payments?", "txn", "payment")
 	explain.Fails("is empty", "txn", "")

@@ -78,7 +78,7 @@ func transactionProblems(held []txnview.Transaction) (all []problem.Problem) {
 			Cause: "an old transaction holds back read_committed consumers",
 		}.WithFix("commit or abort it in the producer, which %s names", explain)
 		if t.Command != "" {
-			p.Fix = "commit or abort it in the producer. To abort it here, which discards its records"
+			p.Fix = "commit or abort it in the producer. To abort it here"
 		}
 		if t.Uncertain {
 			p.Cause = "a transaction holds back read_committed consumers in a partition that has lost the end of its log"

@@ -66,6 +66,8 @@ type pin struct {
 	// Loss describes the missing offsets that may have had the marker.
 	Loss  string
 	Doubt txncoord.Doubt
+
+	owner string // the producer's transactional id, if a coordinator has told it
 }
 
 func (c Config) pinnedPartitions(_ context.Context, req api.Request, scope Scope) (a leaderAnswer, _ error) {

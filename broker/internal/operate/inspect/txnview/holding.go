@@ -218,7 +218,9 @@ func join(pins []pin, found []coordinated) (held []Transaction, unclaimed []pin)
 		at       TopicPartition
 	}
 	owners := make(map[key]int)
+	names := make(map[int64]string)
 	for i, t := range found {
+		names[t.Producer.ID] = string(t.ID)
 		for _, at := range t.Partitions {
 			owners[key{t.Producer.ID, at}] = i
 		}
@@ -232,6 +234,7 @@ func join(pins []pin, found []coordinated) (held []Transaction, unclaimed []pin)
 		case p.Marked:
 			held = append(held, p.transaction(Replicating))
 		case p.Doubt == txncoord.Decided:
+			p.owner = names[p.Producer.ID]
 			held = append(held, p.transaction(Hanging))
 		case owned:
 			partitions[i] = append(partitions[i], p.Partition)

@@ -36,7 +36,7 @@ func TestUncertainTransactionHangsOnlyOnceItIsDecided(t *testing.T) {
 			t.Fatalf("with doubt %d, got %+v", doubt, held)
 		}
 		advice := held[0].Text + string(held[0].Command)
-		if strings.Contains(advice, "--start-offset") != (want == Hanging) {
+		if strings.Contains(advice, "--start-offset") != (want == Hanging) || !strings.Contains(advice, `"t"`) {
 			t.Errorf("with doubt %d, the advice is: %s", doubt, advice)
 		}
 	}

@@ -113,11 +113,15 @@ func describeHanging(t Transaction, commit advice.Line) advice.Text {
 func describeUncertain(t Transaction, p pin) advice.Text {
 	show := advice.Command("consume", advice.Operand(p.Partition.Topic), "--partition", p.Partition.Partition,
 		"--from", p.Partition.LastStable, "--count", 1, "--read-uncommitted")
+	application := "the application"
+	if p.owner != "" {
+		application += " with the transactional id " + prose.Quote(p.owner)
+	}
 	return advice.Textf("A hanging transaction of producer %d holds back %s. The partition has lost the end of its log, "+
 		"and no coordinator can tell whether the transaction was committed or aborted. The producer cannot write there "+
-		"until you end it. Its first record is shown by %s. Find out from the application how the transaction of that "+
+		"until you end it. Its first record is shown by %s. Find out from %s how the transaction of that "+
 		"record ended, since its other partitions have that outcome. If it was committed, run %s. If it was aborted, run %s",
-		t.ProducerID, heldRecords(t), show, commitHangingCommand(p), abortHangingCommand(p))
+		t.ProducerID, heldRecords(t), show, application, commitHangingCommand(p), abortHangingCommand(p))
 }
 
 func heldRecords(t Transaction) string {

@@ -77,7 +77,7 @@ func showTransactions(p *terminal.Page, transactions []protocol.Transaction) {
 			p.Row(at.Topic, at.Partition, at.LastStable, at.Waiting, string(t.Status), age, producer, short(t.ID))
 		}
 	}
-	showCommands(p, "To abort a transaction and discard its records:", commands)
+	showCommands(p, "To abort a transaction:", commands)
 	showCommands(p, "These may have been committed. To keep their records, replace abort with commit:", undecided)
 }
 
