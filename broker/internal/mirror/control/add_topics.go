@@ -153,8 +153,8 @@ func (w *worker) create(ctx context.Context, chosenBy *stored, mirrors []control
 		return context.Canceled
 	}
 	for _, t := range mirrors {
-		if old, exists := s.records[t.Name]; !exists || old != (link.Record{}) {
-			records[t.Name] = &link.Record{}
+		if fresh := (link.Record{Point: link.FirstPoint()}); s.records[t.Name] != fresh {
+			records[t.Name] = &fresh
 		}
 	}
 	if err := w.storeRecords(ctx, records); err != nil {
@@ -178,7 +178,7 @@ func (c *Config) createMirrors(ctx context.Context, linkName string, mirrors []c
 func (w *worker) adopt(ctx context.Context, sources map[string]remote.Topic) error {
 	records := map[string]*link.Record{}
 	for name := range sources {
-		records[name] = &link.Record{AdoptedAt: w.Now().UnixMilli()}
+		records[name] = &link.Record{AdoptedAt: w.Now().UnixMilli(), Point: link.FirstPoint()}
 	}
 	if err := w.storeRecords(ctx, records); err != nil {
 		return err

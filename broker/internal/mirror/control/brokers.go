@@ -56,14 +56,14 @@ type reportRequest struct {
 	Link string `json:"link"`
 	// Final leaves out the partitions that have not failed, stopped, been cut or skipped offsets, which are usually all.
 	Final bool `json:"final,omitempty"`
-	// Holding leaves out those that hold no commit back.
+	// Holding leaves out those that hold no commit back, and have released none early.
 	Holding bool `json:"holding,omitempty"`
 }
 
 func (m *Manager) report(_ context.Context, r reportRequest) ([]link.PartitionReport, error) {
 	return slices.DeleteFunc(m.Report(r.Link), func(p link.PartitionReport) bool {
 		ordinary := p.Failure == "" && !p.Stopped && !p.NeedsEpoch && p.Skipped == 0
-		return (r.Final && ordinary) || (r.Holding && !p.Holds)
+		return (r.Final && ordinary) || (r.Holding && !p.Holds && p.ReleasedEarly == 0)
 	}), nil
 }
 

@@ -1,6 +1,7 @@
 package control
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -35,6 +36,8 @@ type moment struct {
 	topics []topic
 	// checked is when the source was last seen to have these ends.
 	checked time.Time
+	// unreadable is why that check has failed. No other moment can then be read either, so a pause would not help.
+	unreadable error
 }
 
 // pointKeeper is the state of worker.followCommits.
@@ -83,7 +86,10 @@ func (k *pointKeeper) advance(ctx context.Context) error {
 	topics := unpromoted(k.topics())
 	reports := k.gatherSome(ctx, topics, reportRequest{Holding: true})
 	k.release(ctx, topics, reports) // a leader may have missed the last point
-	// Paused and failed topics are not waited for, and keep their points.
+	if err := k.storeEarlyReleases(ctx, topics, reports); err != nil {
+		return err
+	}
+	// Paused and failed topics are not waited for.
 	topics = inState(topics, mirrorapi.Mirroring)
 	if !slices.ContainsFunc(topics, func(t topic) bool { return reports[t.name].Holds() }) {
 		k.waiting = nil
@@ -104,7 +110,7 @@ func (k *pointKeeper) advance(ctx context.Context) error {
 		}
 		if pause > min(k.Interval, pointInterval)/10 || backoff.Sleep(ctx, pause) != nil {
 			k.dropLostMoment(ctx)
-			return laggard(name)
+			return cmp.Or(k.waiting.unreadable, error(laggard(name)))
 		}
 	}
 	reached := k.waiting
@@ -129,7 +135,9 @@ func (k *pointKeeper) dropLostMoment(ctx context.Context) {
 		return
 	}
 	k.waiting.checked = time.Now()
-	if now, err := k.readMoment(ctx, k.waiting.topics); err == nil && rules.Shrunk(k.waiting.goal(), now.goal()) {
+	now, err := k.readMoment(ctx, k.waiting.topics)
+	k.waiting.unreadable = err
+	if err == nil && rules.Shrunk(k.waiting.goal(), now.goal()) {
 		k.waiting = now
 	}
 }
@@ -230,6 +238,25 @@ func (w *worker) storePoints(ctx context.Context, m *moment, reports map[string]
 			}
 			if record != t.record {
 				records[t.name] = &record
+			}
+		}
+		return w.storeRecords(ctx, records)
+	})
+}
+
+// storeEarlyReleases stores what leaders have released without a point, so that their successors neither give it up nor
+// forget that it may have split transactions.
+func (w *worker) storeEarlyReleases(ctx context.Context, topics []topic, reports map[string]rules.Reports) error {
+	isAhead := func(t topic) bool { return reports[t.name].ReleasedAbove(t.record.Point.Ends) }
+	if !slices.ContainsFunc(topics, isAhead) {
+		return nil
+	}
+	return w.change(ctx, func(ctx context.Context) error {
+		records := map[string]*link.Record{}
+		for _, t := range inState(w.topics(), mirrorapi.Mirroring, mirrorapi.Paused, mirrorapi.Failed) {
+			if isAhead(t) {
+				t.record.Point = link.Point{Ends: reports[t.name].WithEarlyReleases(t.record.Point.Ends), Passed: true}
+				records[t.name] = &t.record
 			}
 		}
 		return w.storeRecords(ctx, records)

@@ -180,8 +180,7 @@ func (w *worker) splitWarnings(ctx context.Context, topics []topic) (warnings []
 // outOfStep returns the topics that have not ended their transactions at the same point as the others.
 func (w *worker) outOfStep(ctx context.Context) []topic {
 	topics := unpromoted(w.topics())
-	tiered := slices.DeleteFunc(slices.Clone(topics), func(t topic) bool { return !t.local.Config().RemoteStorageEnable })
-	reports := w.gather(ctx, tiered, false)
+	reports := w.gatherSome(ctx, topics, reportRequest{Holding: true})
 	return slices.DeleteFunc(topics, func(t topic) bool {
 		return !t.record.Point.Passed && !reports[t.name].ReleasedAbove(t.record.Point.Ends)
 	})
@@ -213,7 +212,7 @@ func (m *Manager) findCommits(ctx context.Context, r commitsRequest) (found []lo
 		undecided[p.ID] = append(undecided[p.ID], p.Epoch)
 	}
 	for p, from := range m.ledIn(r.Scope) {
-		kept := min(p.Log.EndOffset(), p.Log.HeldAt())
+		kept := p.Log.HighWatermark() // a later marker may yet be cut off
 		commits, err := searchCommits(ctx, wholelog.Searching(ctx, p), from, kept, passed(p.Log, undecided))
 		last = cmp.Or(err, last)
 		for _, c := range commits {

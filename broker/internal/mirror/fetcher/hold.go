@@ -72,10 +72,11 @@ func (m *Manager) checkHolds() {
 	capable, err := m.config.UsesPoints(ctx)
 	for _, p := range held {
 		end := p.Log.EndOffset()
+		farAhead := p.Topic.Config().RemoteStorageEnable && p.Log.HeldSegments() > maxHeldSegments
 		switch {
 		case err == nil && !capable:
 			_ = p.writer.Release(end) // the next check tries again
-		case p.Topic.Config().RemoteStorageEnable && p.Log.HeldSegments() > maxHeldSegments:
+		case farAhead, p.state.State == mirrorapi.Failed: // a failed topic may be the only copy that is left
 			p.update(func(s *status) { s.releasedEarly = end })
 			_ = p.writer.Release(end)
 		}

@@ -277,7 +277,7 @@ type storedState struct {
 
 // released returns the offset below which p holds no commit back.
 func (s storedState) released(p *partition) int64 {
-	if !s.usesPoints {
+	if !s.usesPoints || len(s.point.ends) == 0 {
 		return p.Log.EndOffset()
 	}
 	return link.OffsetOf(s.point.ends, p.Index)

@@ -94,7 +94,7 @@ func (m *Manager) Stats() (all []Stats) {
 			all = append(all, Stats{Link: p.state.Link, Topic: p.Topic.Name})
 		}
 		sum, s := &all[len(all)-1], p.currentStatus()
-		sum.LagRecords += max(s.sourceEnd-max(p.Log.ReplicatedEnd(), s.sourceStart), 0)
+		sum.LagRecords += max(s.sourceEnd-max(p.Log.HighWatermark(), s.sourceStart), 0)
 		sum.Lag = max(sum.Lag, time.Duration(s.lagMs(now))*time.Millisecond)
 		sum.Bytes, sum.Skipped = p.totals.bytes.Load(), p.totals.skipped.Load()
 		if s.failure != "" || p.state.State == mirrorapi.Failed {

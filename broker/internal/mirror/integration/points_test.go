@@ -6,10 +6,13 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/twmb/franz-go/pkg/kmsg"
 	"github.com/twmb/franz-go/pkg/kversion"
 
+	"gregor/broker/internal/mirror/link"
 	"gregor/broker/internal/testkit/brokertest"
 	"gregor/broker/internal/testkit/kafkatest"
+	"gregor/internal/meta"
 	"gregor/internal/protocol/mirrorapi"
 	"gregor/internal/testkit/waittest"
 )
@@ -101,6 +104,52 @@ func TestAPausedTopicHoldsNoTransactionBack(t *testing.T) {
 		mirror.must(mirrorapi.Resume, named())
 		mirror.awaitValues("t2", "a", "b", "c", "x", "y")
 		wantNoText(t, mirror.beforeFailover(), "incomplete")
+	})
+}
+
+func TestAFailedTopicKeepsWhatItHeld(t *testing.T) {
+	brokertest.Run(t, func(t testing.TB) {
+		dir := t.TempDir()
+		source, mirror := start(t), startIn(t, dir)
+		source.fill("t")
+		withHalfATransaction(source, mirror, source.broker.Addr(), func() { mirror.holdUp("t2") })
+		kafkatest.Do[*kmsg.DeleteTopicsResponse](source.Client, 5, &kmsg.DeleteTopicsRequest{TopicNames: []string{"t"}})
+		mirror.awaitState("t", mirrorapi.Failed)
+		mirror.awaitValues("t", "a", "b", "c", "x", "y")
+		mirror.awaitRecord("t", `"ends":"7","passed":true`)
+		source.broker.Kill()
+		mirror.broker.Kill()
+		mirror = startIn(t, dir)
+		mirror.awaitValues("t", "a", "b", "c", "x", "y")
+		wantText(t, mirror.beforeFailover(), `far ahead: \"t\""`)
+		if got := mirror.failOver(); got.Fork != 7 {
+			t.Errorf("stopped at %+v", got)
+		}
+	})
+}
+
+func TestNoPauseIsAdvisedWithoutTheSource(t *testing.T) {
+	brokertest.Run(t, func(t testing.TB) {
+		source, mirror := start(t), start(t)
+		source.fill("t")
+		withHalfATransaction(source, mirror, source.broker.Addr(), func() { mirror.holdUp("t2") })
+		mirror.awaitWarning("mirror pause t2")
+		source.broker.Kill()
+		mirror.awaitWarning("cannot be read yet: ")
+		wantNoText(t, mirror.beforeFailover(), "mirror pause")
+	})
+}
+
+func TestAFailoverKeepsWhatWasCopiedWithoutPoints(t *testing.T) {
+	brokertest.Run(t, func(t testing.TB) {
+		dir := t.TempDir()
+		source, mirror := start(t), startIn(t, dir)
+		source.fill("t")
+		withHalfATransaction(source, mirror, source.broker.Addr(), func() { mirror.holdUp("t2") })
+		source.broker.Kill()
+		mirror.broker.Change(meta.SetOp(link.RecordPath("old", "t"), link.Encode(link.Record{}), meta.AnyVersion))
+		mirror.broker.Kill()
+		startIn(t, dir).awaitValues("t", "a", "b", "c", "x", "y")
 	})
 }
 

@@ -10,7 +10,8 @@ import (
 )
 
 // Point is a topic's part of a moment of the source, up to which all topics of the link have been copied. Readers get
-// the transactions that were committed by then, and a failover gives up the later ones. The zero value releases none.
+// the transactions that were committed by then, and a failover gives up the later ones. A topic that release 0.8 has
+// copied has the zero value, and its readers may have got all that its logs have.
 type Point struct {
 	// Ends has the source's end of each partition.
 	Ends Numbers `json:"ends,omitempty"`
@@ -20,9 +21,12 @@ type Point struct {
 	// Later is set if the source cannot tell an exact moment. It has ends that were read after Ends, and are copied too.
 	// A transaction that began above them has no marker below Ends.
 	Later Numbers `json:"later,omitempty"`
-	// Passed says that other topics have got a later point while this one was paused or had failed.
+	// Passed says that this topic is out of step: others have got a later point without it, or it has not waited for them.
 	Passed bool `json:"passed,omitempty"`
 }
+
+// FirstPoint returns the point of a new topic, which releases no commit.
+func FirstPoint() Point { return Point{Ends: "0"} }
 
 // ReadPoint returns the stored point of a topic.
 func ReadPoint(ctx context.Context, tree meta.Tree, link, topic string) (Point, error) {

@@ -26,7 +26,7 @@ type Record struct {
 	// the fork are no loss.
 	Reversed bool    `json:"reversed,omitempty"`
 	History  History `json:"history,omitzero"`
-	// Point is also read by the leaders. Its offsets change only while the topic is mirroring.
+	// Point is also read by the leaders. It does not change once the topic is stopping.
 	Point Point `json:"point,omitzero"`
 }
 

@@ -65,6 +65,18 @@ func (reports Reports) ReleasedAbove(stored link.Numbers) bool {
 	})
 }
 
+// WithEarlyReleases returns the given ends, raised to what the leaders have released.
+func (reports Reports) WithEarlyReleases(stored link.Numbers) link.Numbers {
+	before, ends := stored.List(), make([]int64, len(reports))
+	for n, r := range reports {
+		ends[n] = link.OffsetOf(before, int32(n))
+		if r != nil {
+			ends[n] = max(ends[n], r.ReleasedEarly)
+		}
+	}
+	return link.FormatNumbers(ends)
+}
+
 // CutEpoch returns the highest leader epoch under which a partition was cut and waits for a later one. It reports false
 // if none waits.
 func (reports Reports) CutEpoch() (epoch int32, found bool) {

@@ -198,6 +198,9 @@ func printTopics(p *terminal.Page, topics []mirrorapi.Topic) {
 		if t.Reason != "" {
 			notes = append(notes, t.Reason)
 		}
+		if t.Held > 0 {
+			notes = append(notes, "a failover gives up "+terminal.Count(t.Held, "offset")+" until the other topics get as far")
+		}
 		if t.Skipped > 0 {
 			notes = append(notes, "the source deleted "+terminal.Count(t.Skipped, "offset")+" before the copy")
 		}
