@@ -212,9 +212,12 @@ type usage struct {
 }
 
 func (n *node) usage() (u usage, err error) {
+	hasCopy := false // of the quorum's database, which is in memory; a second one would be a leak
 	for _, target := range openFiles(n.pid()) {
 		if strings.HasPrefix(target, "socket:") {
 			u.sockets++
+		} else if strings.HasPrefix(target, "/memfd:raft.db") && !hasCopy {
+			hasCopy = true
 		} else if strings.HasSuffix(target, " (deleted)") && !strings.Contains(target, cachedChunk) {
 			u.deleted = append(u.deleted, target)
 		}
