@@ -145,7 +145,7 @@ func findPin(l *log.Log, now time.Time) (pin, bool) {
 	return found, l.LastStable() == stable
 }
 
-// coordinatorQuery asks for one transactional id in any state, or for the running transactions of some producers.
+// coordinatorQuery asks for one transactional id, or for those of some producers, in any state.
 type coordinatorQuery struct {
 	ID        []byte
 	Producers []int64
@@ -186,8 +186,7 @@ func (c Config) coordinated(_ context.Context, req api.Request, q coordinatorQue
 	}
 	var found []txncoord.Snapshot
 	found, a.Searched = c.Coordinator.Inspect(func(t *txn.Txn) bool {
-		_, running := t.RunsSince()
-		return t.ID() == id || running && producers[t.Producer().ID]
+		return t.ID() == id || producers[t.Producer().ID]
 	})
 	if t := c.Catalog.ByName(replica.TransactionsTopic); t != nil {
 		a.Partitions = len(t.Partitions())

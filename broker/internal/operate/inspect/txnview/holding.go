@@ -221,6 +221,9 @@ func join(pins []pin, found []coordinated) (held []Transaction, unclaimed []pin)
 	names := make(map[int64]string)
 	for i, t := range found {
 		names[t.Producer.ID] = string(t.ID)
+		if t.status() == Idle {
+			continue
+		}
 		for _, at := range t.Partitions {
 			owners[key{t.Producer.ID, at}] = i
 		}
