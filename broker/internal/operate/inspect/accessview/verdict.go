@@ -100,7 +100,9 @@ func (c Config) nodesLoseRight(policy *acl.Policy, before, after *acl.Set) strin
 	for _, conn := range c.Connections() {
 		q := acl.Question{Operation: api.ClusterAction, Type: api.Cluster().Type, Name: api.Cluster().Name}
 		q.Principal, _ = acl.ParsePrincipal(cmp.Or(conn.User, api.Anonymous().String()))
-		if !conn.FromBroker || (own != "" && q.Principal.Name != own) { // an operator who aborts a transaction looks like one
+		// FromBroker is also set for an operator who has aborted a transaction.
+		isNode := own == "" || q.Principal.Name == own || conn.SoftwareVersion == protocol.BrokerSoftwareVersion
+		if !conn.FromBroker || !isNode {
 			continue
 		}
 		if address, err := netip.ParseAddrPort(conn.Remote.String()); err == nil {
