@@ -83,6 +83,9 @@ func (k *pointKeeper) advance(ctx context.Context) error {
 	if err := k.refresh(ctx); err != nil {
 		return err
 	}
+	if err := k.storeFirstPoints(ctx); err != nil {
+		return err
+	}
 	topics := unpromoted(k.topics())
 	reports := k.gatherSome(ctx, topics, reportRequest{Holding: true})
 	k.release(ctx, topics, reports) // a leader may have missed the last point
@@ -238,6 +241,33 @@ func (w *worker) storePoints(ctx context.Context, m *moment, reports map[string]
 			}
 			if record != t.record {
 				records[t.name] = &record
+			}
+		}
+		return w.storeRecords(ctx, records)
+	})
+}
+
+// storeFirstPoints gives each topic that release 0.8 has copied a point, at what its readers may have got. Until then,
+// every new leader releases all that it has.
+func (w *worker) storeFirstPoints(ctx context.Context) error {
+	withoutPoints := func() []topic {
+		topics := inState(w.topics(), mirrorapi.Mirroring, mirrorapi.Paused, mirrorapi.Failed)
+		return slices.DeleteFunc(topics, func(t topic) bool { return t.record.Point.Ends != "" })
+	}
+	topics := withoutPoints()
+	if len(topics) == 0 {
+		return nil
+	}
+	if capable, err := w.manager.UsesPoints(ctx); !capable {
+		return err
+	}
+	reports := w.gather(ctx, topics, false)
+	return w.change(ctx, func(ctx context.Context) error {
+		records := map[string]*link.Record{}
+		for _, t := range withoutPoints() {
+			if ends := reports[t.name].Released(); ends != "" {
+				t.record.Point.Ends = ends
+				records[t.name] = &t.record
 			}
 		}
 		return w.storeRecords(ctx, records)

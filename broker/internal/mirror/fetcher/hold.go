@@ -72,11 +72,10 @@ func (m *Manager) checkHolds() {
 	capable, err := m.config.UsesPoints(ctx)
 	for _, p := range held {
 		end := p.Log.EndOffset()
-		farAhead := p.Topic.Config().RemoteStorageEnable && p.Log.HeldSegments() > maxHeldSegments
 		switch {
 		case err == nil && !capable:
 			_ = p.writer.Release(end) // the next check tries again
-		case farAhead, p.state.State == mirrorapi.Failed: // a failed topic may be the only copy that is left
+		case p.Topic.Config().RemoteStorageEnable && p.Log.HeldSegments() > maxHeldSegments:
 			p.update(func(s *status) { s.releasedEarly = end })
 			_ = p.writer.Release(end)
 		}

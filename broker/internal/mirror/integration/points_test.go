@@ -107,24 +107,19 @@ func TestAPausedTopicHoldsNoTransactionBack(t *testing.T) {
 	})
 }
 
-func TestAFailedTopicKeepsWhatItHeld(t *testing.T) {
+func TestAFailedTopicGivesUpWhatItHolds(t *testing.T) {
 	brokertest.Run(t, func(t testing.TB) {
-		dir := t.TempDir()
-		source, mirror := start(t), startIn(t, dir)
+		source, mirror := start(t), start(t)
 		source.fill("t")
 		withHalfATransaction(source, mirror, source.broker.Addr(), func() { mirror.holdUp("t2") })
 		kafkatest.Do[*kmsg.DeleteTopicsResponse](source.Client, 5, &kmsg.DeleteTopicsRequest{TopicNames: []string{"t"}})
-		mirror.awaitState("t", mirrorapi.Failed)
-		mirror.awaitValues("t", "a", "b", "c", "x", "y")
-		mirror.awaitRecord("t", `"ends":"7","passed":true`)
-		source.broker.Kill()
-		mirror.broker.Kill()
-		mirror = startIn(t, dir)
-		mirror.awaitValues("t", "a", "b", "c", "x", "y")
-		wantText(t, mirror.beforeFailover(), `far ahead: \"t\""`)
-		if got := mirror.failOver(); got.Fork != 7 {
+		if got := mirror.awaitState("t", mirrorapi.Failed); got.Held != 1 {
+			t.Errorf("the status is %+v", got)
+		}
+		if got := mirror.failOver(); got.Fork != 6 {
 			t.Errorf("stopped at %+v", got)
 		}
+		mirror.awaitValues("t", "a", "b", "c", "x")
 	})
 }
 
@@ -150,6 +145,19 @@ func TestAFailoverKeepsWhatWasCopiedWithoutPoints(t *testing.T) {
 		mirror.broker.Change(meta.SetOp(link.RecordPath("old", "t"), link.Encode(link.Record{}), meta.AnyVersion))
 		mirror.broker.Kill()
 		startIn(t, dir).awaitValues("t", "a", "b", "c", "x", "y")
+	})
+}
+
+func TestATopicWithoutAPointGetsOneAtOnce(t *testing.T) {
+	brokertest.Run(t, func(t testing.TB) {
+		dir := t.TempDir()
+		source, mirror := start(t), startIn(t, dir)
+		source.fill("t")
+		mirror.must(mirrorapi.Create, linkTo(source.broker.Addr()))
+		mirror.awaitValues("t", "a", "b", "c")
+		mirror.broker.Change(meta.SetOp(link.RecordPath("old", "t"), link.Encode(link.Record{}), meta.AnyVersion))
+		mirror.broker.Stop()
+		startIn(t, dir).awaitRecord("t", `"ends":"3"`)
 	})
 }
 
@@ -260,6 +268,7 @@ func TestATieredPartitionDoesNotFillTheDiskWithWhatItHolds(t *testing.T) {
 		wantNoText(t, mirror.beforeFailover(), "incomplete")
 		source.write("t", slices.Repeat([]string{strings.Repeat("x", 2000)}, 5)...)
 		waittest.For(t, func() bool { return mirror.broker.Partition("t", 0).Log.LocalStart() > 7 })
+		mirror.awaitRecord("t", `"passed":true`)
 		wantText(t, mirror.beforeFailover(), `far ahead: \"t\""`)
 	})
 }

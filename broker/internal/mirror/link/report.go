@@ -24,7 +24,7 @@ type PartitionReport struct {
 	// Holds says that the high watermark waits below a COMMIT marker for a Point. Replicated is where it would be.
 	Holds      bool  `json:"holds,omitempty"`
 	Replicated int64 `json:"replicated,omitempty"`
-	// ReleasedEarly is the offset below which a tiered or failed partition has released its commits without a Point.
+	// ReleasedEarly is the offset below which a tiered partition has released its commits without a Point.
 	ReleasedEarly int64 `json:"released_early,omitempty"`
 	// NeedsEpoch says that a stop has cut the log, and goes on under the next leader epoch.
 	NeedsEpoch bool `json:"needs_epoch,omitempty"`

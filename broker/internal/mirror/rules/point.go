@@ -65,6 +65,22 @@ func (reports Reports) ReleasedAbove(stored link.Numbers) bool {
 	})
 }
 
+// Released returns the offsets below which the leaders hold nothing back, or "" if one has yet to tell.
+func (reports Reports) Released() link.Numbers {
+	ends := make([]int64, len(reports))
+	for n, r := range reports {
+		switch {
+		case r == nil || r.Generation < 0:
+			return ""
+		case r.Holds:
+			ends[n] = r.HighWatermark
+		default:
+			ends[n] = r.End
+		}
+	}
+	return link.FormatNumbers(ends)
+}
+
 // WithEarlyReleases returns the given ends, raised to what the leaders have released.
 func (reports Reports) WithEarlyReleases(stored link.Numbers) link.Numbers {
 	before, ends := stored.List(), make([]int64, len(reports))
