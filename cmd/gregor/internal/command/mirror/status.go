@@ -199,7 +199,7 @@ func printTopics(p *terminal.Page, topics []mirrorapi.Topic) {
 			notes = append(notes, t.Reason)
 		}
 		if t.Held > 0 {
-			notes = append(notes, "a failover gives up "+terminal.Count(t.Held, "offset")+" until the other partitions get as far")
+			notes = append(notes, "a failover gives up "+terminal.Count(t.Held, "offset"))
 		}
 		if t.Skipped > 0 {
 			notes = append(notes, "the source deleted "+terminal.Count(t.Skipped, "offset")+" before the copy")
