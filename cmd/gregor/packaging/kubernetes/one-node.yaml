@@ -84,7 +84,7 @@ metadata:
     app.kubernetes.io/name: gregor
   annotations:
     gregor/chart: "gregor"
-    checksum/pod: "64e538a64820417d4f01095b0e09a5c9719feb9c86b1dffbcf6deaa71a6f6c3f"
+    checksum/pod: "69d7dc2d73cd067020a235455ef28c3ca53f4b9578aa7eee80eff4041f125ff6"
 spec:
   replicas: 1
   serviceName: gregor

@@ -120,7 +120,7 @@ metadata:
     app.kubernetes.io/name: gregor
   annotations:
     gregor/chart: "gregor"
-    checksum/pod: "87d574c26027f2226b11b0da533b572d055f3594a587ef846496d2a6b4531caa"
+    checksum/pod: "ba5620aaf06ac9ce7f4e387e69066709f85fc0903e86e97946c5f0be4f6bf26a"
 spec:
   replicas: 3
   serviceName: gregor
