@@ -127,10 +127,11 @@ func TestInitQuorum(t *testing.T) {
 	q.start(0, 1, 2)
 	q.works("restarted")
 
-	// The password changes while a node is down, so its copy of the metadata has the old one.
+	// The password changes while a node is down, so its copy of the metadata has the old one. The files follow
+	// afterwards, which has to be forced.
 	q.nodes[2].Stop(t)
 	old := strings.TrimSpace(q.read("secure/broker.password"))
-	q.eventually("user add broker --replace --password-file " + q.write("new", adminPassword) + " " + q.admin)
+	q.eventually("user add broker --replace --force --password-file " + q.write("new", adminPassword) + " " + q.admin)
 	for i, node := range q.nodes {
 		if q.edit(i, old, adminPassword); node.Alive() {
 			q.gregor(fmt.Sprint("reload --pid ", node.PID()))
