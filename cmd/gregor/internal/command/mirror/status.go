@@ -186,6 +186,11 @@ func printHeading(p *terminal.Page, l mirrorapi.Link) {
 	p.Linef("Link %s from %s: %s", l.Name, strings.Join(l.Servers, ","), details)
 }
 
+// heldLoss names the transactions too, because a single held marker can cost all records of its transaction.
+func heldLoss(t mirrorapi.Topic) string {
+	return "gives up " + terminal.Count(t.Held, "offset") + " and aborts the transactions that end there"
+}
+
 func printTopics(p *terminal.Page, topics []mirrorapi.Topic) {
 	p.Row("TOPIC", "STATE", "PARTITIONS", "COPIED", "LAG", "BEHIND", "NOTE")
 	for _, t := range topics {
@@ -199,7 +204,7 @@ func printTopics(p *terminal.Page, topics []mirrorapi.Topic) {
 			notes = append(notes, t.Reason)
 		}
 		if t.Held > 0 {
-			notes = append(notes, "a failover gives up "+terminal.Count(t.Held, "offset"))
+			notes = append(notes, "a failover "+heldLoss(t))
 		}
 		if t.Skipped > 0 {
 			notes = append(notes, "the source deleted "+terminal.Count(t.Skipped, "offset")+" before the copy")

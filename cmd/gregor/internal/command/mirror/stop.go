@@ -112,8 +112,7 @@ func (o *stopping) warnBeforeFailover() {
 			o.warnAll(lagWarnings(t))
 		}
 		if t.Held > 0 {
-			o.Warnf("%s gives up %s that it has copied, because their transactions may be incomplete in other partitions",
-				t.Name, terminal.Count(t.Held, "offset"))
+			o.Warnf("%s %s, because they may be incomplete in other partitions", t.Name, heldLoss(t))
 		}
 	}
 	o.warnAll(retentionWarnings(o.link.Topics))
