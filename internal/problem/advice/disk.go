@@ -37,6 +37,8 @@ type Disk struct {
 	Topics  int64 // the logs that an operator can delete
 	Other   int64 // all that is not a log
 	Largest Shape // of the largest topic
+	// Borrowed says that only the copy of a running compaction or trim fills the disk.
+	Borrowed bool
 }
 
 // FilledByOthers reports whether files other than the logs are the main cause.
@@ -46,6 +48,8 @@ func (d Disk) FilledByOthers() bool { return d.Other > d.Topics && d.Other >= d.
 func (d Disk) Fix() string {
 	const others = "files other than the topics' logs, such as those of other programs, fill the disk; remove some"
 	switch {
+	case d.Borrowed:
+		return "a compaction or a trim has borrowed the room for a copy, and gives back more; wait until it is done"
 	case !d.FilledByOthers():
 		return d.topicFix()
 	case d.Topics < d.Needed:

@@ -27,6 +27,7 @@ type account struct {
 	adding   int64 // the part of working and reserved that will stay, and so counts against the delete watermark
 	reserved int64 // promised to running jobs, and not written yet
 	firm     int64 // the part of reserved that is for jobs which repay, and so does not give way to producers
+	lent     int64 // the part of working and reserved that is for such jobs
 	held     int64 // deleted files, caches and spilled requests
 
 	removed  []removal // the oldest first

@@ -4,6 +4,7 @@ import (
 	"log/slog"
 	"math/rand/v2"
 	"slices"
+	"strings"
 	"sync"
 	"testing"
 	"testing/synctest"
@@ -226,5 +227,31 @@ func TestAJobThatRepaysKeepsItsRoom(t *testing.T) {
 	}
 	if j := (&modelJob{Claim: c, size: size}); !m.step(j, size) || j.written < size {
 		t.Errorf("producers have taken the room of the job: %+v", m.measure())
+	}
+}
+
+func TestAStopForALoanAdvisesToWait(t *testing.T) {
+	const free, size = modelBytes / 2, modelBytes * 49 / 100
+	m := newModel(t, 0, 0, modelBytes-free)
+	c := m.Open(diskroom.Replacement, size)
+	c.Repays(size)
+	if err := c.Reserve(t.Context(), size); err != nil {
+		t.Fatal(err)
+	}
+	job := &modelJob{Claim: c, size: size}
+	for range 2 { // before the copy is written, and halfway
+		m.measure()
+		stop := m.admit(1, produceStopped)
+		if stop == nil {
+			t.Fatal("producers may take the room of the job")
+		}
+		text := stop.Err().Error()
+		if stop.Free >= stop.ResumeFree || !strings.Contains(text, "wait until") || strings.Contains(text, "delete it") {
+			t.Errorf("a disk that is half empty says: %s", text)
+		}
+		if other := stop.Use(everyTopic).Other; other != m.live {
+			t.Errorf("other files have %d bytes, want %d", other, m.live)
+		}
+		m.step(job, size/2)
 	}
 }

@@ -168,6 +168,7 @@ func (c *claim) change(reserved, written int64) {
 	a.working += written
 	if c.repaid > 0 {
 		a.firm += reserved
+		a.lent += reserved + written
 	}
 	if c.use == diskroom.Addition {
 		a.adding += reserved + written

@@ -14,21 +14,26 @@ import (
 const rankAfter = 5 * time.Second
 
 func (d *disk) describeStop(usage vfs.Usage, m marks) {
-	if d.account.level == open {
+	a := &d.account
+	if a.level == open {
 		d.stop = nil
 		return
 	}
-	stop := &Stop{Usage: usage, ResumeFree: m.resume}
+	stop := &Stop{Usage: usage, ResumeFree: m.resume, borrowed: a.lent > 0 && usage.Free-a.firm+a.lent >= m.resume}
+	stop.Free = max(usage.Free-a.firm, 0) // a loan counts as written
 	if d.stop != nil && time.Since(d.ranked) < rankAfter {
 		stop.logs = d.stop.logs
 	} else {
 		stop.logs, d.ranked = d.sizeLogs(), time.Now()
 	}
-	stop.logs.passing = d.account.passing()
+	stop.logs.passing = a.passing() + a.firm
 	d.stop = stop
 }
 
 func (d *disk) logLevel(was level, usage vfs.Usage) {
+	if d.stop != nil {
+		usage = d.stop.Usage
+	}
 	logger := d.guard.Logger.With("dirs", d.dirs, "free", bytesText(usage.Free))
 	if was == open {
 		logger.Error("almost no space left on the disk: produce requests are rejected; "+d.stop.Use(everyTopic).Fix(),

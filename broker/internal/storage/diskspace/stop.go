@@ -21,7 +21,8 @@ type Stop struct {
 	vfs.Usage
 	ResumeFree int64 // the free bytes from which it takes them again
 
-	logs logSizes
+	borrowed bool // without the jobs that repay, it would take records
+	logs     logSizes
 }
 
 // logSizes is what the logs on a file system hold, in bytes.
@@ -54,7 +55,9 @@ func (t topicSize) shape(needed int64) advice.Shape {
 
 // Use says what fills the file system, and what has to go for writes to resume. Only visible topics count as largest.
 func (s *Stop) Use(visible func(topic string) bool) advice.Disk {
-	use := advice.Disk{Needed: s.ResumeFree - s.Free, Topics: s.logs.deletable, Other: s.logs.other(s.Usage)}
+	use := advice.Disk{
+		Needed: s.ResumeFree - s.Free, Topics: s.logs.deletable, Other: s.logs.other(s.Usage), Borrowed: s.borrowed,
+	}
 	for _, t := range s.logs.largest {
 		if !t.internal && visible(t.name) {
 			use.Largest = t.shape(use.Needed)
