@@ -59,7 +59,10 @@ func (c Cause) fix() string {
 		return shortage.FixDescriptors
 	case NoInodes:
 		return shortage.FixInodes
-	case Watermark, NoSpace:
+	case Watermark:
+		return "if the broker has logged that a compaction or a trim has borrowed the room, wait until it is done. " +
+			"Otherwise, " + advice.FreeDisk
+	case NoSpace:
 		return advice.FreeDisk
 	case Lagging:
 		return "check the disk, its I/O limits and what else uses it, or replace it"

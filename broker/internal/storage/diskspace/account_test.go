@@ -254,4 +254,7 @@ func TestAStopForALoanAdvisesToWait(t *testing.T) {
 		}
 		m.step(job, size/2)
 	}
+	if lent := m.measure().lent; lent != 0 {
+		t.Errorf("%d bytes are still lent after the job", lent)
+	}
 }

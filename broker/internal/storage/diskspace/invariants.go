@@ -11,7 +11,7 @@ func (a *account) assertBalanced() {
 	for _, r := range a.removed {
 		settling += r.bytes
 	}
-	exceedsWhole := a.adding > a.working+a.reserved || a.firm > a.reserved
+	exceedsWhole := max(a.adding, a.lent) > a.working+a.reserved || a.firm > min(a.reserved, a.lent)
 	if min(a.working, a.reserved, a.firm, a.held, a.adding) < 0 || exceedsWhole || settling != a.settling {
 		invariants.Failf("the account of a disk does not add up: %+v", *a)
 	}

@@ -162,6 +162,7 @@ func (a *Reporter) logDirs(req api.Request) []LogDir {
 		}
 		if stop := a.Disks.Stopped(st.Path); stop != nil {
 			d.Stopped = newWriteStop(stop, req)
+			d.FreeBytes = stop.Free // without the room that a copy has borrowed
 		}
 		dirs = append(dirs, d)
 	}
