@@ -1,4 +1,4 @@
-ARG GO_IMAGE=golang:1.26
+ARG GO_IMAGE=golang:1.27
 ARG BASE_IMAGE=alpine:3
 
 # The release workflow adds --platform here to cross-compile. Docker without buildx would refuse it.

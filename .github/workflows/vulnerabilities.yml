@@ -28,6 +28,6 @@ jobs:
       - uses: actions/setup-go@v7
         id: go
         with:
-          go-version: "1.26"
+          go-version: "1.27"
           check-latest: true
       - run: make vulncheck

@@ -2,9 +2,8 @@ package schema
 
 import (
 	"bytes"
+	"encoding/json/jsontext"
 	"fmt"
-
-	"github.com/go-json-experiment/json/jsontext"
 
 	"gregor/internal/schema/internal/jsondoc"
 	"gregor/internal/schema/internal/limit"

@@ -39,24 +39,24 @@ func TestReleaseRefusesBeforeItBuilds(t *testing.T) {
 	}
 }
 
-// The go in this test is the one that Go 1.25 fetches for go.mod. It ends the release at the first build.
+// The go in this test is the one that Go 1.26 fetches for go.mod. It ends the release at the first build.
 func TestReleaseIsBuiltWithTheNewestPatchOfGo(t *testing.T) {
 	sh := newShell(t).withHelm(t)
 	sh.run(t, `
 		cat >bin/go <<-'END'
 			#!/bin/sh
 			case "$*" in
-			"env GOVERSION") echo go1.26.0 ;;
-			"list -m "*go@1.26) test -z "${OFFLINE:-}" && echo 1.26.99 ;;
+			"env GOVERSION") echo go1.27.0 ;;
+			"list -m "*go@1.27) test -z "${OFFLINE:-}" && echo 1.27.99 ;;
 			build* | run* | test*) echo "compiled by $GOTOOLCHAIN" >&2 && exit 1 ;;
 			esac
 		END
 		chmod +x bin/go`)
 	for environment, want := range map[string]string{
-		"GOTOOLCHAIN=":           "compiled by go1.26.99",
-		"GOTOOLCHAIN=local":      "compiled by go1.26.99",
-		"GOTOOLCHAIN=go1.26.12":  "compiled by go1.26.12",
-		"GOTOOLCHAIN= OFFLINE=1": "cannot find the newest patch of Go 1.26",
+		"GOTOOLCHAIN=":           "compiled by go1.27.99",
+		"GOTOOLCHAIN=local":      "compiled by go1.27.99",
+		"GOTOOLCHAIN=go1.27.12":  "compiled by go1.27.12",
+		"GOTOOLCHAIN= OFFLINE=1": "cannot find the newest patch of Go 1.27",
 	} {
 		err := sh.try(t, environment+` make -s -C "$CHECKOUT" release VERSION=1.2.0 PLATFORMS=linux/amd64 DIST="$PWD/dist"`)
 		if err == nil || !strings.Contains(err.Error(), want) {

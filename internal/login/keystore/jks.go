@@ -2,8 +2,10 @@ package keystore
 
 import (
 	"bytes"
+	"crypto/sha1"
 	"crypto/x509"
 	"fmt"
+	"slices"
 	"strings"
 	"unicode"
 
@@ -11,19 +13,26 @@ import (
 	"golang.org/x/text/encoding/charmap"
 )
 
-// jksDigestMismatch is the text of the error that the library returns after it has loaded every entry.
+// jksDigestMismatch is the text of the error that the library returns after it has read every entry.
 const jksDigestMismatch = "got invalid digest"
 
 func parseJKS(data []byte, password string) (*Store, error) {
 	entries := jks.New(jks.WithOrderedAliases(), jks.WithCaseExactAliases())
-	switch err := entries.Load(bytes.NewReader(data), jksPassword(password)); {
+	file := bytes.NewReader(data)
+	err := entries.Load(file, jksPassword(password))
+	if password == "" && err != nil && err.Error() == jksDigestMismatch {
+		// Without a password, Java does not check the digest. The library always does.
+		content := data[:len(data)-file.Len()-sha1.Size]
+		err = entries.Load(bytes.NewReader(withDigest(content)), nil)
+	}
+	switch {
 	case err == nil:
 	case err.Error() != jksDigestMismatch:
 		return nil, fmt.Errorf("the JKS file is cut short or damaged (%w); copy it again", err)
 	case strings.ContainsFunc(password, func(r rune) bool { return r > unicode.MaxLatin1 }):
 		return nil, fmt.Errorf("%w, or the cause is that gregor takes only Latin-1 characters in the password of a JKS "+
 			"file; change it with keytool -storepasswd and -keypasswd", ErrStorePassword)
-	case password != "": // without a password, Java does not check the digest either
+	default:
 		return nil, ErrStorePassword
 	}
 	store := &Store{}
@@ -33,6 +42,13 @@ func parseJKS(data []byte, password string) (*Store, error) {
 		}
 	}
 	return store, nil
+}
+
+// withDigest returns the content of a JKS file, followed by its digest for the empty password.
+func withDigest(content []byte) []byte {
+	const salt = "Mighty Aphrodite" // part of the format
+	digest := sha1.Sum(slices.Concat([]byte(salt), content))
+	return slices.Concat(content, digest[:])
 }
 
 func (s *Store) addJKSEntry(entries jks.KeyStore, alias string) error {

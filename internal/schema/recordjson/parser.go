@@ -2,6 +2,7 @@ package recordjson
 
 import (
 	"bytes"
+	"encoding/json/jsontext"
 	"errors"
 	"fmt"
 	"io"
@@ -9,8 +10,6 @@ import (
 	"strconv"
 	"time"
 	"unicode/utf8"
-
-	"github.com/go-json-experiment/json/jsontext"
 )
 
 // maxTimestamp is in the year 2262. The client converts timestamps through nanoseconds, which overflow beyond it.

@@ -2,11 +2,10 @@ package recordjson
 
 import (
 	"bytes"
+	"encoding/json/jsontext"
 	"errors"
 	"fmt"
 	"slices"
-
-	"github.com/go-json-experiment/json/jsontext"
 )
 
 // maxFields is more than any object has, since each name must be known and may come only once.

@@ -3,9 +3,8 @@ package schemaclient
 import (
 	"bytes"
 	"encoding/json"
+	"encoding/json/jsontext"
 	"strings"
-
-	"github.com/go-json-experiment/json/jsontext"
 
 	"gregor/internal/schema"
 )

@@ -2,11 +2,10 @@ package model
 
 import (
 	"bytes"
+	"encoding/json/v2"
 	"errors"
 	"fmt"
 	"slices"
-
-	"github.com/go-json-experiment/json"
 )
 
 // storedKey is the key of a record as any registry writes it.

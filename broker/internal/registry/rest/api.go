@@ -2,11 +2,10 @@ package rest
 
 import (
 	"context"
+	"encoding/json/jsontext"
+	"encoding/json/v2"
 	"errors"
 	"net/http"
-
-	"github.com/go-json-experiment/json"
-	"github.com/go-json-experiment/json/jsontext"
 
 	"gregor/broker/internal/core/api"
 	"gregor/broker/internal/registry/compare"

@@ -2,12 +2,12 @@ package rest
 
 import (
 	"context"
+	"encoding/json/v2"
 	"errors"
 	"slices"
 	"strconv"
 	"strings"
 
-	"github.com/go-json-experiment/json"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"gregor/broker/internal/core/api"

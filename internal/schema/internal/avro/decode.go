@@ -3,13 +3,13 @@ package avro
 import (
 	"bytes"
 	"encoding/binary"
+	"encoding/json/jsontext"
 	"errors"
 	"fmt"
 	"math"
 	"slices"
 	"strconv"
 
-	"github.com/go-json-experiment/json/jsontext"
 	"github.com/twmb/avro"
 
 	"gregor/internal/schema/internal/limit"

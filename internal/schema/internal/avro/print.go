@@ -1,10 +1,9 @@
 package avro
 
 import (
+	"encoding/json/jsontext"
 	"slices"
 	"strings"
-
-	"github.com/go-json-experiment/json/jsontext"
 
 	"gregor/internal/schema/internal/jsondoc"
 )

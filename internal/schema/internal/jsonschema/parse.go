@@ -3,13 +3,12 @@ package jsonschema
 import (
 	"cmp"
 	"crypto/sha256"
+	"encoding/json/jsontext"
 	"fmt"
 	"net/url"
 	"strconv"
 	"strings"
 	"sync"
-
-	"github.com/go-json-experiment/json/jsontext"
 
 	"gregor/internal/schema/internal/jsondoc"
 	"gregor/internal/schema/internal/limit"

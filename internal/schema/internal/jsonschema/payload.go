@@ -3,9 +3,8 @@ package jsonschema
 import (
 	"bytes"
 	"encoding/json"
+	"encoding/json/jsontext"
 	"fmt"
-
-	"github.com/go-json-experiment/json/jsontext"
 
 	"gregor/internal/schema/internal/limit"
 )

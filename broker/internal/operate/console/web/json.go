@@ -3,6 +3,7 @@ package web
 import (
 	"bytes"
 	"encoding/json"
+	"encoding/json/jsontext"
 	"errors"
 	"io"
 	"mime"
@@ -13,8 +14,6 @@ import (
 	"strconv"
 	"strings"
 	"unicode/utf8"
-
-	"github.com/go-json-experiment/json/jsontext"
 
 	"gregor/internal/files/textfile"
 )
@@ -140,29 +139,17 @@ func (n Int64) MarshalJSON() ([]byte, error) {
 	return append(strconv.AppendInt([]byte{'"'}, int64(n), 10), '"'), nil
 }
 
-// UnmarshalJSON implements json.Unmarshaler.
-func (n *Int64) UnmarshalJSON(text []byte) error {
-	if string(text) == "null" {
-		return nil
+// UnmarshalJSONFrom implements json.UnmarshalerFrom. encoding/json leaves naming the field to this method.
+func (n *Int64) UnmarshalJSONFrom(d *jsontext.Decoder) error {
+	text, err := d.ReadValue()
+	if err != nil || string(text) == "null" {
+		return err
 	}
 	value, err := strconv.ParseInt(strings.Trim(string(text), `"`), 10, 64)
 	if err != nil {
-		// The decoder of Go 1.26 adds the name of the field to an error of this type.
-		return &json.UnmarshalTypeError{Value: string(text), Type: reflect.TypeFor[int64]()}
+		field := strings.Join(slices.Collect(d.StackPointer().Tokens()), ".")
+		return &json.UnmarshalTypeError{Value: string(text), Type: reflect.TypeFor[int64](), Field: field}
 	}
 	*n = Int64(value)
 	return nil
-}
-
-// UnmarshalJSONFrom is what encoding/json calls from Go 1.27 on, where it leaves naming the field to the method.
-func (n *Int64) UnmarshalJSONFrom(d *jsontext.Decoder) error {
-	text, err := d.ReadValue()
-	if err != nil {
-		return err
-	}
-	err = n.UnmarshalJSON(text)
-	if wrong, ok := errors.AsType[*json.UnmarshalTypeError](err); ok {
-		wrong.Field = strings.Join(slices.Collect(d.StackPointer().Tokens()), ".")
-	}
-	return err
 }

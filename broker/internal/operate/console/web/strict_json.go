@@ -2,10 +2,9 @@ package web
 
 import (
 	"bytes"
+	"encoding/json/jsontext"
 	"errors"
 	"strings"
-
-	"github.com/go-json-experiment/json/jsontext"
 )
 
 // checkUnambiguous refuses what encoding/json accepts with a silent change: half a surrogate pair, and a field that

@@ -2,11 +2,10 @@ package recordmatch
 
 import (
 	"bytes"
+	"encoding/json/jsontext"
 	"errors"
 	"regexp"
 	"strings"
-
-	"github.com/go-json-experiment/json/jsontext"
 )
 
 // field is a condition on a JSON value.

@@ -2,11 +2,10 @@ package recordmatch
 
 import (
 	"bytes"
+	"encoding/json/jsontext"
 	"slices"
 	"strconv"
 	"strings"
-
-	"github.com/go-json-experiment/json/jsontext"
 
 	"gregor/internal/files/textfile"
 )

@@ -85,8 +85,8 @@ func (m keyMembers) parse() (jwt.VerificationKey, error) {
 		return nil, errors.New("it is a shared secret, and not a public key")
 	}
 	key, err := jwkset.NewJWKFromMarshal(jwkset.JWKMarshal{
-		KTY: jwkset.KTY(m.Kty), CRV: jwkset.CRV(m.Crv), N: number(m.N), E: number(m.E), X: number(m.X), Y: number(m.Y),
-	}, jwkset.JWKMarshalOptions{}, jwkset.JWKValidateOptions{SkipAll: true})
+		KTY: jwkset.Kty(m.Kty), CRV: jwkset.Crv(m.Crv), N: number(m.N), E: number(m.E), X: number(m.X), Y: number(m.Y),
+	}, jwkset.JWKReadOptions{Validate: jwkset.JWKValidateOptions{SkipAll: true}})
 	if err != nil {
 		return nil, err
 	}

@@ -35,7 +35,7 @@ func TestNoKeyIsDroppedInSilence(t *testing.T) {
 		"encrypts":        `skipped: its use is not "sig"`,
 		"other algorithm": `key is for "RS256"`,
 		"short":           "skipped: it has 17 bits",
-		"new":             "unsupported key: new",
+		"new":             `unsupported key: key type "new"`,
 	} {
 		p.time = p.time.Add(time.Second) // so that each login fetches the keys again
 		if got := fmt.Sprint(v.Validate(t.Context(), p.signed(id, nil))); !strings.Contains(got, want) {

@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"errors"
 	"fmt"
+	"math/big"
 	"slices"
 	"strconv"
 	"strings"
@@ -106,8 +107,11 @@ func FlagError(c *cobra.Command, err error) error {
 
 // valueProblem replaces the messages of Go's parsers, which name their functions instead of what to type.
 func valueProblem(err *pflag.InvalidValueError) string {
+	// For a single number, pflag does not pass on why it was refused.
+	number, isNumber := new(big.Int).SetString(err.GetValue(), 0)
 	switch kind := err.GetFlag().Value.Type(); {
-	case errors.Is(err, strconv.ErrRange):
+	case errors.Is(err, strconv.ErrRange), isNumber && strings.HasPrefix(kind, "int"),
+		isNumber && strings.HasPrefix(kind, "uint") && number.Sign() > 0:
 		return "is out of range"
 	case kind == "duration":
 		return "must be a duration with a unit, such as 500ms, 30s or 5m"
