@@ -42,7 +42,15 @@ jobs:
         if: matrix.stage == 'compat' || matrix.stage == 'long'
         with:
           distribution: temurin
-          java-version: 17
+          java-version: 25
+      - uses: actions/setup-python@v6
+        if: matrix.stage == 'compat' || matrix.stage == 'long'
+        with:
+          python-version: "3.15"
+      - uses: actions/setup-node@v6
+        if: matrix.stage == 'compat' || matrix.stage == 'long'
+        with:
+          node-version: 26
       - uses: mamba-org/setup-micromamba@v3
         if: matrix.stage == 'compat' || matrix.stage == 'long'
         with:

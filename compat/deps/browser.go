@@ -8,7 +8,7 @@ import (
 )
 
 // axePackage checks the accessibility of a page from inside the browser.
-const axePackage = "axe-core@4.14.1"
+const axePackage = "axe-core@4.14.2"
 
 // headlessShell is Chromium without its own user interface, which costs CPU even when nobody sees it.
 const headlessShell = "chromium-headless-shell"

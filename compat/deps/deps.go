@@ -12,7 +12,7 @@ import (
 )
 
 // pythonPackages are kafka-python and the codecs it loads when they are there.
-var pythonPackages = [...]string{"kafka-python==3.0.12", "python-snappy==0.7.3", "lz4==4.4.5", "xxhash==4.1.0", "crc32c==2.9.post0", "zstandard==0.25.0"}
+var pythonPackages = [...]string{"kafka-python==3.0.13", "python-snappy==0.7.3", "lz4==4.4.5", "xxhash==4.1.0", "crc32c==2.9.post0", "zstandard==0.26.0"}
 
 // Kcat returns the path of kcat, which carries librdkafka, and installs it by apt-get when it is missing.
 func Kcat(ctx context.Context) (string, error) { return system(ctx, "kcat", "kcat") }
@@ -44,7 +44,7 @@ func system(ctx context.Context, name, program string) (string, error) {
 }
 
 // confluentPackage is librdkafka's newest release, which the package carries, with its Python binding.
-const confluentPackage = "confluent-kafka==2.16.1"
+const confluentPackage = "confluent-kafka==2.16.2"
 
 // nodePackage is a client for Node.js.
 const nodePackage = "kafkajs@2.2.4"
@@ -65,7 +65,7 @@ func Confluent(ctx context.Context) (string, error) {
 
 // Pytest returns the interpreter of a virtual environment that has pytest and confluent-kafka.
 func Pytest(ctx context.Context) (string, error) {
-	return venv(ctx, "pytest", []string{"pytest==8.4.2", confluentPackage})
+	return venv(ctx, "pytest", []string{"pytest==9.2.0", confluentPackage})
 }
 
 // Node returns node and the folder with kafkajs for NODE_PATH.

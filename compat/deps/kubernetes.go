@@ -26,12 +26,21 @@ func Kubernetes(ctx context.Context) (string, error) {
 }
 
 // conda returns a folder of PATH that has all the programs, or else installs the packages that have them.
-func conda(ctx context.Context, programs []string, packages ...string) (bin string, err error) {
+func conda(ctx context.Context, programs []string, packages ...string) (string, error) {
 	for _, dir := range filepath.SplitList(os.Getenv("PATH")) {
 		if hasAll(dir, programs) {
 			return dir, nil
 		}
 	}
+	bin, err := condaInstall(ctx, packages...)
+	if err != nil {
+		return "", fmt.Errorf("no folder of PATH has %s: %w", strings.Join(programs, ", "), err)
+	}
+	return bin, nil
+}
+
+// condaInstall installs packages into the cache unless they are there, and returns the folder with their programs.
+func condaInstall(ctx context.Context, packages ...string) (bin string, err error) {
 	err = harness.Once("conda", func(cache string) error {
 		dir := filepath.Join(cache, "conda-"+strings.ReplaceAll(strings.Join(packages, "-"), "=", "-"))
 		bin = filepath.Join(dir, "bin")
@@ -43,8 +52,8 @@ func conda(ctx context.Context, programs []string, packages ...string) (bin stri
 		}
 		args := append([]string{"create", "-q", "-y", "-p", dir, "--override-channels", "-c", "conda-forge"}, packages...)
 		if out, err := exec.CommandContext(ctx, "micromamba", args...).CombinedOutput(); err != nil {
-			return fmt.Errorf("cannot install %s; put micromamba into PATH, or a folder with %s: %w\n%s",
-				strings.Join(packages, " and "), strings.Join(programs, ", "), err, out)
+			return fmt.Errorf("cannot install %s, which needs micromamba in PATH: %w\n%s",
+				strings.Join(packages, " and "), err, out)
 		}
 		return os.WriteFile(filepath.Join(dir, ".done"), nil, 0o644)
 	})

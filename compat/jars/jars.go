@@ -78,7 +78,8 @@ func hasPrefix(s string, prefixes ...string) bool {
 	return slices.ContainsFunc(prefixes, func(p string) bool { return strings.HasPrefix(s, p) })
 }
 
-// Versions are the Kafka versions whose clients and tools the tests run, oldest first. All run on Java 17.
+// Versions are the Kafka versions whose clients and tools the tests run, oldest first. Those before 3.9 run on
+// Java 17.
 func Versions() []string {
 	return []string{"0.8.2.2", "0.9.0.1", "0.10.2.2", "0.11.0.3", "1.1.1", "2.0.1", "2.4.1", "2.8.2", "3.9.1", Newest}
 }
@@ -119,11 +120,15 @@ func (s Set) Compile(ctx context.Context, sources ...string) (string, error) {
 
 // Java prepares a run of a class; opts start the JVM small and quick, since the tests' processes are short.
 func Java(ctx context.Context, classPath, class string, args ...string) *exec.Cmd {
+	java, err := maven.JavaFor(ctx, classPath)
+	if err != nil {
+		return &exec.Cmd{Path: "java", Args: []string{"java"}, Err: err}
+	}
 	opts := []string{
 		"-Xmx512m", "-XX:+UseSerialGC", "-XX:TieredStopAtLevel=1", "-Xshare:auto",
 		"-XX:+UnlockDiagnosticVMOptions", "-XX:-BytecodeVerificationRemote", // -noverify, without its warning
 	}
-	opts = append(opts, maven.ClassOptions(classPath, class)...)
+	opts = append(opts, maven.ClassOptions(java, classPath, class)...)
 	opts = append(opts, class)
-	return exec.CommandContext(ctx, "java", append(opts, args...)...)
+	return exec.CommandContext(ctx, java, append(opts, args...)...)
 }

@@ -75,6 +75,7 @@ func packages() []dependency {
 		{name: "PostgreSQL", ensure: postgres.Ensure},
 		{name: "MIT Kerberos", ensure: kdc.Ensure},
 		{name: "buildah", ensure: deps.Buildah, optional: true},
+		{name: "Java 17", ensure: deps.Java17},
 		{name: "Helm", ensure: deps.Helm},
 		{name: "actionlint", ensure: deps.Actionlint},
 		{name: "SeaweedFS", ensure: deps.SeaweedFS},

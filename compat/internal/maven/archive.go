@@ -27,7 +27,7 @@ const (
 
 // ClassOptions returns the JVM's options for a class path. They select the archive of its jars, and record the loaded
 // classes for Archive. The JVM ignores an archive that it cannot use.
-func ClassOptions(classPath, mainClass string) []string {
+func ClassOptions(java, classPath, mainClass string) []string {
 	var jars, others []string
 	for _, entry := range filepath.SplitList(classPath) {
 		if strings.HasSuffix(entry, "/*") {
@@ -38,7 +38,7 @@ func ClassOptions(classPath, mainClass string) []string {
 			return []string{"-cp", classPath} // its order may matter
 		}
 	}
-	dir, err := archiveDir(strings.Join(jars, ":"))
+	dir, err := archiveDir(java, strings.Join(jars, ":"))
 	if err != nil {
 		return []string{"-cp", classPath}
 	}
@@ -57,12 +57,8 @@ func ClassOptions(classPath, mainClass string) []string {
 }
 
 // archiveDir creates the folder for these jars. A new JDK or a new download of the jars gets another folder.
-func archiveDir(jars string) (string, error) {
+func archiveDir(java, jars string) (string, error) {
 	cache, err := harness.CacheDir()
-	if err != nil {
-		return "", err
-	}
-	java, err := exec.LookPath("java")
 	if err != nil {
 		return "", err
 	}
@@ -101,7 +97,11 @@ func updateArchive(ctx context.Context, dir string) error {
 	if err != nil {
 		return err
 	}
-	if current, _ := archiveDir(string(jars)); current != dir {
+	java, err := JavaFor(ctx, string(jars))
+	if err != nil {
+		return err
+	}
+	if current, _ := archiveDir(java, string(jars)); current != dir {
 		return nil // it belongs to another JDK
 	}
 	classes := loadedClasses(dir)
@@ -114,7 +114,7 @@ func updateArchive(ctx context.Context, dir string) error {
 	if err := os.WriteFile(list+".new", classes, 0o644); err != nil {
 		return err
 	}
-	cmd := exec.CommandContext(ctx, "java", "-Xshare:dump", "-Xmx512m", serialCollector, "-cp", string(jars),
+	cmd := exec.CommandContext(ctx, java, "-Xshare:dump", "-Xmx512m", serialCollector, "-cp", string(jars),
 		"-XX:SharedClassListFile="+list+".new", "-XX:SharedArchiveFile="+archive+".new")
 	cmd.Dir = dir
 	if out, err := cmd.CombinedOutput(); err != nil {

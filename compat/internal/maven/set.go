@@ -106,6 +106,9 @@ func (s Set) Compile(ctx context.Context, sources ...string) (string, error) {
 			return err
 		}
 		args := []string{"-J" + quickCompiler, "-J" + serialCollector, "-nowarn", "-d", classes, "-cp", dir + "/*"}
+		if needsJava17(dir + "/*") {
+			args = append(args, "--release", "17")
+		}
 		cmd := exec.CommandContext(ctx, "javac", append(args, sources...)...)
 		if out, err := cmd.CombinedOutput(); err != nil {
 			return fmt.Errorf("javac %s against %s: %w\n%s", sources, s.Name, err, out)
