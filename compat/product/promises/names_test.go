@@ -96,7 +96,7 @@ func addUnlisted(t *testing.T, to names, path []string) {
 
 // addCommand adds a command, its flags and its subcommands as --help shows them.
 func addCommand(t *testing.T, to names, path ...string) {
-	flagLine := regexp.MustCompile(`^ +(?:(-\w), )?(--[\w-]+)(?: (\S+))?  .*?(?:\((default (?:".*"|\[.*\]|\d\w*))\))?$`)
+	flagLine := regexp.MustCompile(`^ +(?:(-\w), )?(--[\w-]+)(?:\[=true\|false\]| (\S+))?  .*?(?:\((default (?:".*"|\[.*\]|\d\w*))\))?$`)
 	command := strings.Join(append([]string{"gregor"}, path...), " ")
 	to.add(command)
 	var section string

@@ -15,12 +15,12 @@ func TestOnlyCommandsGetTheFlags(t *testing.T) {
 	health := Command("health")
 	failure := Errorf("%w; see %s", io.EOF, health)
 	for want, got := range map[string]Adviser{ // @ is where the flags belong
-		"gregor cluster drain 3 4@":           Command("cluster drain", 3, 4),
-		"gregor txn abort@ -- '-a -- b'":      Command("txn abort", Operand("-a -- b")),
-		`gregor group delete 'it'\''s -- a'@`: Command("group delete", Operand("it's -- a")),
-		`gregor txn abort $'\047 -- \012'@`:   Command("txn abort", Operand("' -- \n")),
-		"":                                    Line(""),
-		hostile + ": gregor health@":          Textf("%s: %s", hostile, health),
+		"gregor cluster drain 3 4@":                        Command("cluster drain", 3, 4),
+		"gregor txn abort@ -- '-a -- b'":                   Command("txn abort", Operand("-a -- b")),
+		`gregor group delete 'it'\''s -- a'@`:              Command("group delete", Operand("it's -- a")),
+		`gregor txn abort $'\047 -- \012'@`:                Command("txn abort", Operand("' -- \n")),
+		"":                                                 Line(""),
+		hostile + ": gregor health@":                       Textf("%s: %s", hostile, health),
 		`5% of "ab", 5, gregor health@ or gregor health@.`: Textf("%d%% of %.2q, %[1]d, %[3]v.", 5, "abc", Join([]Line{health, health}, " or ")),
 		"EOF; see gregor health@":                          Of(failure),
 		hostile + ": EOF; see gregor health@":              Of(fmt.Errorf("%s: %w", hostile, failure)),

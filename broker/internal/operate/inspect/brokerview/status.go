@@ -96,6 +96,7 @@ type LogDir struct {
 	Replicas int    `json:"replicas"`
 	LogBytes int64  `json:"log_bytes"`
 	// TotalBytes and FreeBytes are those of the file system, which other directories may share.
+	// While Stopped is set, FreeBytes leaves out the room that a copy has borrowed.
 	TotalBytes int64 `json:"total_bytes"`
 	FreeBytes  int64 `json:"free_bytes"`
 	// OtherBytes is what files other than the logs use on the file system. Release 0.7 leaves it 0.
