@@ -1,6 +1,7 @@
 package fetch
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -105,5 +106,13 @@ func (p Partition) decode(raw *kmsg.FetchResponseTopicPartition, offset int64) (
 	case n > 0:
 		return fetched.Records, fetched.Records[n-1].Offset + 1, nil
 	}
-	return nil, offset, fmt.Errorf("%w: %w", ErrUnreadable, fetched.Err)
+	return nil, offset, fmt.Errorf("%w: %w", ErrUnreadable, Cause(fetched.Err))
+}
+
+// Cause returns why kgo could not read a partition. Its own error for a batch advises calling one of its methods.
+func Cause(err error) error {
+	if _, fromBroker := errors.AsType[*kerr.Error](err); fromBroker {
+		return err // it may carry the broker's message
+	}
+	return cmp.Or(errors.Unwrap(err), err)
 }

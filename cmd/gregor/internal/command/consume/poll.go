@@ -14,6 +14,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kgo"
 
+	"gregor/cmd/gregor/internal/client/fetch"
 	"gregor/internal/problem/advice"
 )
 
@@ -154,7 +155,7 @@ func (r *Reader) fetchError(partition partitionID, err error) error {
 	if topic == "" {
 		return fmt.Errorf("reading %s: %w", r.subject(), err)
 	}
-	return fmt.Errorf("reading topic %q: %w", topic, err)
+	return fmt.Errorf("reading topic %q: %w", topic, fetch.Cause(err))
 }
 
 // damageError explains CORRUPT_MESSAGE, which a broker sends once it knows that no repair will come.
