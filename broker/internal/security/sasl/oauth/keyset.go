@@ -81,8 +81,11 @@ func parseKeys(document []byte) (*keySet, error) {
 func (m keyMembers) parse() (jwt.VerificationKey, error) {
 	// Kafka also takes numbers in plain base64, and with line breaks.
 	number := strings.NewReplacer("+", "-", "/", "_", "=", "", " ", "", "\r", "", "\n", "").Replace
-	if m.Kty == string(jwkset.KtyOct) {
+	switch jwkset.Kty(m.Kty) {
+	case jwkset.KtyOct:
 		return nil, errors.New("it is a shared secret, and not a public key")
+	case jwkset.KtyAKP:
+		return nil, errors.New("its type AKP is not supported")
 	}
 	key, err := jwkset.NewJWKFromMarshal(jwkset.JWKMarshal{
 		KTY: jwkset.Kty(m.Kty), CRV: jwkset.Crv(m.Crv), N: number(m.N), E: number(m.E), X: number(m.X), Y: number(m.Y),

@@ -22,6 +22,7 @@ func TestNoKeyIsDroppedInSilence(t *testing.T) {
 		jwk("encrypts", "encrypts", `,"use":"enc"`),
 		jwk("other algorithm", "other algorithm", `,"alg":"RS256"`),
 		`{"kty":"RSA","kid":"short","n":"AQAB","e":"AQAB"}`, `{"kty":"new","kid":"new"}`,
+		`{"kty":"AKP","kid":"quantum","alg":"ML-DSA-44","pub":"AQAB"}`,
 	}, ",") + "]}")
 	var log strings.Builder
 	keys, err := FetchKeys(t.Context(), p.endpoint, Schedule{}, p.now, slog.New(slog.NewTextHandler(&log, nil)))
@@ -34,6 +35,7 @@ func TestNoKeyIsDroppedInSilence(t *testing.T) {
 		"twice":           "{alice ",
 		"encrypts":        `skipped: its use is not "sig"`,
 		"other algorithm": `key is for "RS256"`,
+		"quantum":         "its type AKP is not supported",
 		"short":           "skipped: it has 17 bits",
 		"new":             `unsupported key: key type "new"`,
 	} {
@@ -42,7 +44,7 @@ func TestNoKeyIsDroppedInSilence(t *testing.T) {
 			t.Errorf("%s: got %s, want %s", id, got, want)
 		}
 	}
-	if got := log.String(); strings.Count(got, "\n") != 2 || !strings.Contains(got, "kid=short") || !strings.Contains(got, "kid=new") {
+	if got := log.String(); strings.Count(got, "\n") != 3 || !strings.Contains(got, "kid=short") || !strings.Contains(got, "kid=new") {
 		t.Errorf("want one warning each for the keys short and new, got:\n%s", got)
 	}
 }
