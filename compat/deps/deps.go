@@ -6,6 +6,7 @@ import (
 	"os"
 	"os/exec"
 	"path/filepath"
+	"slices"
 	"strings"
 
 	"gregor/compat/harness"
@@ -99,7 +100,12 @@ func npm(ctx context.Context, name string) (string, error) {
 func venv(ctx context.Context, name string, packages []string) (string, error) {
 	var python string
 	err := harness.Once(name, func(cache string) error {
-		dir := filepath.Join(cache, "venv-"+strings.Join(packages, "-"))
+		version, err := exec.CommandContext(ctx, "python3", "--version").Output()
+		if err != nil {
+			return fmt.Errorf("python3 --version: %w", err)
+		}
+		parts := slices.Concat([]string{"venv"}, strings.Fields(string(version)), packages)
+		dir := filepath.Join(cache, strings.Join(parts, "-"))
 		python = filepath.Join(dir, "bin", "python")
 		if _, err := os.Stat(filepath.Join(dir, ".done")); err == nil {
 			return nil
@@ -108,7 +114,9 @@ func venv(ctx context.Context, name string, packages []string) (string, error) {
 			return fmt.Errorf("python3 -m venv %s (on Debian `apt-get install python3-venv`): %w\n%s", dir, err, out)
 		}
 		args := append([]string{"-m", "pip", "install", "-q", "--disable-pip-version-check"}, packages...)
-		if out, err := exec.CommandContext(ctx, python, args...).CombinedOutput(); err != nil {
+		pip := exec.CommandContext(ctx, python, args...)
+		pip.Env = append(os.Environ(), "CFLAGS=-O0") // some packages have no wheel, and no test needs their speed
+		if out, err := pip.CombinedOutput(); err != nil {
 			return fmt.Errorf("pip install %v: %w\n%s", packages, err, out)
 		}
 		return os.WriteFile(filepath.Join(dir, ".done"), nil, 0o644)
