@@ -13,27 +13,21 @@ import (
 	"golang.org/x/text/encoding/charmap"
 )
 
-// jksDigestMismatch is the text of the error that the library returns after it has read every entry.
-const jksDigestMismatch = "got invalid digest"
-
 func parseJKS(data []byte, password string) (*Store, error) {
 	entries := jks.New(jks.WithOrderedAliases(), jks.WithCaseExactAliases())
 	file := bytes.NewReader(data)
-	err := entries.Load(file, jksPassword(password))
-	if password == "" && err != nil && err.Error() == jksDigestMismatch {
-		// Without a password, Java does not check the digest. The library always does.
-		content := data[:len(data)-file.Len()-sha1.Size]
-		err = entries.Load(bytes.NewReader(withDigest(content)), nil)
-	}
-	switch {
-	case err == nil:
-	case err.Error() != jksDigestMismatch:
-		return nil, fmt.Errorf("the JKS file is cut short or damaged (%w); copy it again", err)
-	case strings.ContainsFunc(password, func(r rune) bool { return r > unicode.MaxLatin1 }):
-		return nil, fmt.Errorf("%w, or the cause is that gregor takes only Latin-1 characters in the password of a JKS "+
-			"file; change it with keytool -storepasswd and -keypasswd", ErrStorePassword)
-	default:
-		return nil, ErrStorePassword
+	if err := entries.Load(file, jksPassword(password)); err != nil {
+		// If the file loads with another digest, nothing else is wrong with it.
+		content := data[:max(len(data)-file.Len()-sha1.Size, 0)]
+		switch {
+		case entries.Load(bytes.NewReader(withDigest(content)), nil) != nil:
+			return nil, fmt.Errorf("the JKS file is cut short or damaged (%w); copy it again", err)
+		case strings.ContainsFunc(password, func(r rune) bool { return r > unicode.MaxLatin1 }):
+			return nil, fmt.Errorf("%w, or the cause is that gregor takes only Latin-1 characters in the password of a JKS "+
+				"file; change it with keytool -storepasswd and -keypasswd", ErrStorePassword)
+		case password != "": // without a password, Java does not check the digest either
+			return nil, ErrStorePassword
+		}
 	}
 	store := &Store{}
 	for _, alias := range entries.Aliases() {

@@ -128,3 +128,14 @@ func FuzzParsePEM(f *testing.F) {
 		}
 	})
 }
+
+func TestACutJKSFileIsNoWrongPassword(t *testing.T) {
+	whole := []byte(stores(t)["JKS"])
+	for size := len(jksMagic); size < len(whole); size++ {
+		for _, password := range []string{"", storePassword} {
+			if _, err := Parse(whole[:size], password); err == nil || errors.Is(err, ErrStorePassword) {
+				t.Fatalf("%d of %d bytes, password %q: got %v", size, len(whole), password, err)
+			}
+		}
+	}
+}
