@@ -26,8 +26,8 @@ export CGO_ENABLED ?= $(if $(filter 1 -race,$(GREGOR_RACE) $(ARGS)),1,0)
 race race-sample race-build bench-test: export CGO_ENABLED = 1
 # The compiler, the analyzers and the tests spend much of their time collecting garbage.
 test generate policy unit unit-short simulation race race-sample: export GOGC = 400
-build check test-build race-build compat-check compat-deps cross: export GOGC = 400
-build check test-build race-build compat-check compat-deps cross: export GOMEMLIMIT = 2GiB
+build check test-build race-build compat-check cross: export GOGC = 400
+build check test-build race-build compat-check cross: export GOMEMLIMIT = 2GiB
 
 # The unit tests keep their files in memory if there are 2 GiB of room, so that syncs cost nothing. Tests of durability
 # use crashfs, or are in compat. An empty value selects the usual temporary directory.

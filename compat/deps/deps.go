@@ -114,9 +114,7 @@ func venv(ctx context.Context, name string, packages []string) (string, error) {
 			return fmt.Errorf("python3 -m venv %s (on Debian `apt-get install python3-venv`): %w\n%s", dir, err, out)
 		}
 		args := append([]string{"-m", "pip", "install", "-q", "--disable-pip-version-check"}, packages...)
-		pip := exec.CommandContext(ctx, python, args...)
-		pip.Env = append(os.Environ(), "CFLAGS=-O0") // some packages have no wheel, and no test needs their speed
-		if out, err := pip.CombinedOutput(); err != nil {
+		if out, err := exec.CommandContext(ctx, python, args...).CombinedOutput(); err != nil {
 			return fmt.Errorf("pip install %v: %w\n%s", packages, err, out)
 		}
 		return os.WriteFile(filepath.Join(dir, ".done"), nil, 0o644)
