@@ -45,6 +45,6 @@ func TestNoKeyIsDroppedInSilence(t *testing.T) {
 		}
 	}
 	if got := log.String(); strings.Count(got, "\n") != 3 || !strings.Contains(got, "kid=short") || !strings.Contains(got, "kid=new") {
-		t.Errorf("want one warning each for the keys short and new, got:\n%s", got)
+		t.Errorf("want one warning each for the keys short, new and quantum, got:\n%s", got)
 	}
 }

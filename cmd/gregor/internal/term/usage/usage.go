@@ -105,7 +105,7 @@ func FlagError(c *cobra.Command, err error) error {
 	return fmt.Errorf("%w%s (%s --help lists the flags)", err, suggestion, c.CommandPath())
 }
 
-// valueProblem replaces the messages of Go's parsers, which name their functions instead of what to type.
+// valueProblem says what to type instead of a value that a flag has refused.
 func valueProblem(err *pflag.InvalidValueError) string {
 	// For a single number, pflag does not pass on why it was refused.
 	number, isNumber := new(big.Int).SetString(err.GetValue(), 0)
