@@ -5,6 +5,8 @@
 // quotas, and the limit on requests or streams. Whether a login is needed follows the settings in effect, so a listener
 // with authentication that is added at run time also protects the console.
 //
+// A form is carried out once, however often it is sent; see web.Submissions.
+//
 // Bodies, what is decoded from them, and pages of records share one budget; see web.Memory.
 //
 // Until the first request there is only the listening socket: no routes, templates or sessions.

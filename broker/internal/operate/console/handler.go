@@ -30,12 +30,13 @@ type handler struct {
 	mux      *http.ServeMux // nil for the registry
 	origins  *http.CrossOriginProtection
 	logins   *login.Manager
+	forms    *web.Submissions
 	shell    *ui.Shell // likewise
 	failures loglimit.Limiter
 }
 
 func newHandler(s *Server) *handler {
-	h := &handler{Server: s, origins: http.NewCrossOriginProtection()}
+	h := &handler{Server: s, origins: http.NewCrossOriginProtection(), forms: web.NewSubmissions(s.config.Now)}
 	h.logins = login.New(login.Config{
 		Users: s.config.Users, Audit: s.config.Audit, Now: s.config.Now,
 		Listener: s.settings.Listener.Name, Port: netip.MustParseAddrPort(s.Addr()).Port(), BasePath: h.basePath,
@@ -94,10 +95,23 @@ func (h *handler) serve(route web.Route, w http.ResponseWriter, r *web.Request) 
 		return err
 	}
 	defer h.requests.release()
+	if route.MaxForm > 0 {
+		return h.submit(route, w, r)
+	}
 	ctx, cancel := context.WithTimeout(r.Context(), requestTimeout)
 	defer cancel()
 	r.Request = r.WithContext(ctx)
 	return route.Handle(w, r)
+}
+
+// submit carries out a form even if its browser leaves. At a second click, a browser drops the first request, and a
+// change that stopped halfway would have no result to show.
+func (h *handler) submit(route web.Route, w http.ResponseWriter, r *web.Request) error {
+	ctx, cancel := context.WithTimeout(context.WithoutCancel(r.Context()), requestTimeout)
+	defer cancel()
+	defer context.AfterFunc(h.running, cancel)()
+	r.Request = r.WithContext(ctx)
+	return h.forms.Serve(route, w, r)
 }
 
 // identify sets the user of a request. It returns a function that reports whether the user would still get in.

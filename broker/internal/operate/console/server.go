@@ -83,7 +83,8 @@ type Server struct {
 	requests, streams slots
 	stopping          context.Context // ends the streams
 	stop              context.CancelFunc
-	abort             context.CancelFunc // ends all requests
+	running           context.Context // ends all requests
+	abort             context.CancelFunc
 }
 
 // Listen binds gregor.http.listener. Connections wait until Serve.
@@ -117,14 +118,13 @@ func listen(c Config, site site) (*Server, error) {
 		s.certificate = c.Certificates.Listener(s.settings.Listener.Name)
 		s.listener = tls.NewListener(l, s.certificate.ServerConfig())
 	}
-	running, abort := context.WithCancel(context.Background())
-	s.stopping, s.stop = context.WithCancel(running)
-	s.abort = abort
+	s.running, s.abort = context.WithCancel(context.Background())
+	s.stopping, s.stop = context.WithCancel(s.running)
 	lazy := sync.OnceValue(func() *handler { return newHandler(s) })
 	s.http = &http.Server{
 		Handler:           s.unlessRevoked(func(w http.ResponseWriter, r *http.Request) { lazy().ServeHTTP(w, r) }),
 		Protocols:         new(http.Protocols),
-		BaseContext:       func(net.Listener) context.Context { return running },
+		BaseContext:       func(net.Listener) context.Context { return s.running },
 		ConnContext:       s.connectionContext,
 		ConnState:         s.connections.track,
 		MaxHeaderBytes:    maxHeader,

@@ -143,7 +143,7 @@ func TestResetCreatesTheFirstGroupOfACluster(t *testing.T) {
 }
 
 var planForm = regexp.MustCompile(
-	`method="post" action="([^"]*/reset[^"]*)">\s*<input type="hidden" name="plan" value="([^"]*)"`)
+	`method="post" action="([^"]*/reset[^"]*)">.*\s*<input type="hidden" name="plan" value="([^"]*)"`)
 
 func TestForms(t *testing.T) {
 	f := startGroupPages(t)

@@ -140,9 +140,6 @@ func (f form) render(w http.ResponseWriter, r *web.Request, refused accessview.C
 }
 
 func (f form) submit(w http.ResponseWriter, r *web.Request) error {
-	if err := r.ReadForm(web.MaxBody); err != nil {
-		return err
-	}
 	previewed, err := f.prepare(r)
 	c := previewed
 	if err == nil && f.narrow != nil {

@@ -39,7 +39,7 @@ func Routes() []web.Route {
 	}
 	for _, f := range []form{addUserForm(), passwordForm(), removeUserForm(), addACLForm(), removeACLForm(), quotaForm()} {
 		f.templates = t
-		routes = append(routes, web.Get(f.path, f.show), web.Post(f.path, f.submit))
+		routes = append(routes, web.Get(f.path, f.show), web.Form(f.path, web.MaxBody, f.submit))
 	}
 	return routes
 }

@@ -47,9 +47,6 @@ func (p pages) confirmDelete(w http.ResponseWriter, r *web.Request) error {
 }
 
 func (p pages) delete(w http.ResponseWriter, r *web.Request) error {
-	if err := r.ReadForm(web.MaxBody); err != nil {
-		return err
-	}
 	err := checkConfirmed(r, "delete")
 	if err == nil {
 		err = remove(r)
@@ -115,9 +112,6 @@ func wholeNumber(name, text string) (int64, error) {
 }
 
 func (p pages) applyReset(w http.ResponseWriter, r *web.Request) error {
-	if err := r.ReadForm(maxResetBody); err != nil {
-		return err
-	}
 	if err := checkConfirmed(r, "reset"); err != nil {
 		return p.preview(w, r, err) // the URL of the form is that of its preview
 	}

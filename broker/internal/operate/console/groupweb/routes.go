@@ -36,9 +36,9 @@ func Routes() []web.Route {
 		web.Get("/groups", p.list),
 		web.Get("/groups/{group}", p.group),
 		web.Get("/groups/{group}/reset", p.previewReset),
-		web.Post("/groups/{group}/reset", p.applyReset),
+		web.Form("/groups/{group}/reset", maxResetBody, p.applyReset),
 		web.Get("/groups/{group}/delete", p.confirmDelete),
-		web.Post("/groups/{group}/delete", p.delete),
+		web.Form("/groups/{group}/delete", web.MaxBody, p.delete),
 	}
 }
 

@@ -95,9 +95,6 @@ func (p pages) render(w http.ResponseWriter, r *web.Request, f form, refused err
 
 func (p pages) submit(f form) web.Handler {
 	return func(w http.ResponseWriter, r *web.Request) error {
-		if err := r.ReadForm(web.MaxBody); err != nil {
-			return err
-		}
 		if err := r.Confirmed(f.word); err != nil {
 			return p.render(w, r, f, err)
 		}

@@ -24,9 +24,9 @@ func Routes() []web.Route {
 
 		web.Get("/moves", p.list),
 		web.Get("/moves/new", p.preview(starting())),
-		web.Post("/moves/new", p.submit(starting())),
+		web.Form("/moves/new", web.MaxBody, p.submit(starting())),
 		web.Get("/moves/cancel", p.preview(cancelling())),
-		web.Post("/moves/cancel", p.submit(cancelling())),
+		web.Form("/moves/cancel", web.MaxBody, p.submit(cancelling())),
 	}
 }
 

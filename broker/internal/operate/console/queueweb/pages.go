@@ -41,9 +41,6 @@ func (p pages) render(w http.ResponseWriter, r *web.Request, refused error) erro
 }
 
 func (p pages) replay(w http.ResponseWriter, r *web.Request) error {
-	if err := r.ReadForm(web.MaxBody); err != nil {
-		return err
-	}
 	result, err := replay(r, false)
 	if err != nil {
 		return p.render(w, r, err)

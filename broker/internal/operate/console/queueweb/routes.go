@@ -23,7 +23,7 @@ func Routes() []web.Route {
 
 		web.Get("/queues", p.list),
 		web.Get(queue, p.queue),
-		web.Post(queue, p.replay),
+		web.Form(queue, web.MaxBody, p.replay),
 	}
 }
 

@@ -53,9 +53,6 @@ func (s *screen) prepareForm(r *web.Request) error {
 }
 
 func (p pages) produce(w http.ResponseWriter, r *web.Request) error {
-	if err := r.ReadForm(maxFormBytes); err != nil {
-		return err
-	}
 	// Browsers send every line break of a text area as CR LF.
 	lines := func(name string) string { return strings.ReplaceAll(r.Param(name), "\r\n", "\n") }
 	schemas := schemasOf(r)

@@ -25,7 +25,7 @@ func Routes() []web.Route {
 		web.Stream(topic+"/tail", tail),
 		web.Get("/topics/{topic}", p.show),
 		web.Get("/topics/{topic}"+exportPath, export),
-		web.Post("/topics/{topic}", p.produce),
+		web.Form("/topics/{topic}", maxFormBytes, p.produce),
 		ui.Assets(assets, files),
 	}
 }

@@ -83,9 +83,6 @@ func (p pages) renderDelete(w http.ResponseWriter, r *web.Request, refused error
 func (d deletion) Word() string { return ui.ConfirmWord(d.Subject, "delete") }
 
 func (p pages) delete(w http.ResponseWriter, r *web.Request) error {
-	if err := r.ReadForm(web.MaxBody); err != nil {
-		return err
-	}
 	if err := r.Confirmed(ui.ConfirmWord(r.Name("subject"), "delete")); err != nil {
 		return p.renderDelete(w, r, err)
 	}

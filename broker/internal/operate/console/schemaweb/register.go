@@ -85,9 +85,6 @@ func (p pages) renderForm(w http.ResponseWriter, r *web.Request, form schemaForm
 
 // submitSchema only checks the schema, unless the button Register was pressed.
 func (p pages) submitSchema(w http.ResponseWriter, r *web.Request) error {
-	if err := r.ReadForm(maxSchemaBody); err != nil {
-		return err
-	}
 	form := schemaForm{
 		Subject: trimPasted(r.Param("subject")), Schema: r.Param("schema"), References: r.Param("references"),
 		Type: schema.Type(r.Param("type")),

@@ -22,10 +22,10 @@ func Routes() []web.Route {
 		web.Delete(web.API+"/schemas/{subject}", deleteSchema),
 
 		web.Get("/schemas", p.list),
-		web.Post("/schemas", p.submitSchema),
+		web.Form("/schemas", maxSchemaBody, p.submitSchema),
 		web.Get("/schemas/{subject}", p.subject),
 		web.Get("/schemas/{subject}/delete", p.confirmDelete),
-		web.Post("/schemas/{subject}/delete", p.delete),
+		web.Form("/schemas/{subject}/delete", web.MaxBody, p.delete),
 	}
 }
 

@@ -100,9 +100,6 @@ func withSearch(r *web.Request, path string) string {
 }
 
 func (p pages) submit(w http.ResponseWriter, r *web.Request, s subject) error {
-	if err := r.ReadForm(web.MaxBody); err != nil {
-		return err
-	}
 	planned, message, err := s.carryOut(r)
 	if planned != nil || err != nil {
 		return p.render(w, r, s, planned, err)

@@ -31,7 +31,7 @@ func Routes() (routes []web.Route) {
 	for _, path := range []string{"/topics/{topic}/settings", "/groups/{group}/settings", "/brokers/{broker}/settings"} {
 		routes = append(routes,
 			web.Get(web.API+path, with(getSettings)), web.Patch(web.API+path, with(changeSettings)),
-			web.Get(path, with(p.show)), web.Post(path, with(p.submit)))
+			web.Get(path, with(p.show)), web.Form(path, web.MaxBody, with(p.submit)))
 	}
 	return routes
 }

@@ -17,12 +17,7 @@ type action func(r *web.Request) (path, message string, err error)
 
 // form returns the handler of a form, which shows the form's page again if the action is refused.
 func form(act action, again renderer) web.Handler {
-	return func(w http.ResponseWriter, r *web.Request) error {
-		if err := r.ReadForm(web.MaxBody); err != nil {
-			return err
-		}
-		return carryOut(w, r, act, again)
-	}
+	return func(w http.ResponseWriter, r *web.Request) error { return carryOut(w, r, act, again) }
 }
 
 func carryOut(w http.ResponseWriter, r *web.Request, act action, again renderer) error {
@@ -35,9 +30,6 @@ func carryOut(w http.ResponseWriter, r *web.Request, act action, again renderer)
 
 // submitNew shows the form of a new topic again, with a warning, until its dangerous settings have been confirmed.
 func (h *handlers) submitNew(w http.ResponseWriter, r *web.Request) error {
-	if err := r.ReadForm(web.MaxBody); err != nil {
-		return err
-	}
 	if warnings, plan := judgeNew(r); len(warnings) > 0 && r.Param("plan") != plan {
 		return h.listPage(w, r, nil)
 	}

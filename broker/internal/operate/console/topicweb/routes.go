@@ -41,15 +41,15 @@ func Routes() []web.Route {
 		web.Get(web.API+topic+"/explain", explainTopic),
 
 		web.Get("/topics", page(h.listPage)),
-		web.Post("/topics", h.submitNew),
+		web.Form("/topics", web.MaxBody, h.submitNew),
 		web.Get(topic+"/delete", page(h.deletePage)),
-		web.Post(topic+"/delete", form(deleteForm, h.deletePage)),
+		web.Form(topic+"/delete", web.MaxBody, form(deleteForm, h.deletePage)),
 		web.Get(topic+"/partitions", page(h.partitionsPage)),
-		web.Post(topic+"/partitions", form(h.switchForm, h.partitionsPage)),
+		web.Form(topic+"/partitions", web.MaxBody, form(h.switchForm, h.partitionsPage)),
 		web.Get(topic+"/grow", page(h.growPage)),
-		web.Post(topic+"/grow", form(growForm, h.growPage)),
+		web.Form(topic+"/grow", web.MaxBody, form(growForm, h.growPage)),
 		web.Get(topic+"/trim", page(h.trimPage)),
-		web.Post(topic+"/trim", form(trimForm, h.trimPage)),
+		web.Form(topic+"/trim", web.MaxBody, form(trimForm, h.trimPage)),
 		web.Get(topic+"/why", page(h.whyPage)),
 	}
 }

@@ -88,9 +88,6 @@ func (p pages) showAbort(w http.ResponseWriter, r *web.Request, refused error) e
 }
 
 func (p pages) abort(w http.ResponseWriter, r *web.Request) error {
-	if err := r.ReadForm(web.MaxBody); err != nil {
-		return err
-	}
 	err := r.Confirmed(abortWord)
 	if err == nil {
 		_, err = abort(r, r.Param("plan"), false)

@@ -19,9 +19,9 @@ func Routes() []web.Route {
 		web.Post(web.API+"/transactions/{id}/abort", abortJSON),
 		web.Post(web.API+"/topics/{topic}/partitions/{partition}/abort", abortJSON),
 		web.Get("/transactions/{id}/abort", p.previewAbort),
-		web.Post("/transactions/{id}/abort", p.abort),
+		web.Form("/transactions/{id}/abort", web.MaxBody, p.abort),
 		web.Get("/topics/{topic}/partitions/{partition}/abort", p.previewAbort),
-		web.Post("/topics/{topic}/partitions/{partition}/abort", p.abort),
+		web.Form("/topics/{topic}/partitions/{partition}/abort", web.MaxBody, p.abort),
 	}
 }
 

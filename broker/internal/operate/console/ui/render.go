@@ -3,6 +3,7 @@ package ui
 import (
 	"bytes"
 	"cmp"
+	"crypto/rand"
 	"embed"
 	"fmt"
 	"html/template"
@@ -46,11 +47,26 @@ func (t *Templates) Render(w http.ResponseWriter, r *web.Request, file string, p
 	if err != nil {
 		return fmt.Errorf("render %s: %w", file, err)
 	}
+	r.Outcome = web.Outcome{Status: cmp.Or(page.Status, http.StatusOK), Message: page.Problem}
 	w.Header().Set("Content-Type", "text/html; charset=utf-8")
 	w.Header().Set("Cache-Control", "no-store")
-	w.WriteHeader(cmp.Or(page.Status, http.StatusOK))
-	_, _ = w.Write(withBasePath(body, r.BasePath)) // a browser that has left needs no error page
+	w.WriteHeader(r.Outcome.Status)
+	_, _ = w.Write(withBasePath(withOnceFields(body), r.BasePath)) // a browser that has left needs no error page
 	return nil
+}
+
+// withOnceFields gives each form that is posted its web.OnceField, so that no template can forget it. Like withBasePath,
+// it cannot match the text of a client.
+func withOnceFields(page []byte) []byte {
+	parts := bytes.SplitAfter(page, []byte(` method="post"`))
+	if len(parts) == 1 {
+		return page
+	}
+	for i := 1; i < len(parts); i++ {
+		field := fmt.Appendf(nil, `><input type="hidden" name="%s" value="%s">`, web.OnceField, rand.Text())
+		parts[i] = bytes.Replace(parts[i], []byte(">"), field, 1)
+	}
+	return bytes.Join(parts, nil)
 }
 
 // withBasePath adds base to every URL of a page that begins at the root. It cannot change a record or a name, because

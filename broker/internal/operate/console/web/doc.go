@@ -5,5 +5,6 @@
 // and into an error page elsewhere; see [ProblemOf]. Before a handler runs, that package has checked the host, the
 // origin, the login, the user's quota and the read-only mode. ACLs are checked behind [Request.Caller].
 //
-// The package has no locks that outlive a request. An [EventStream] owns one goroutine until it is closed.
+// Submissions.mu is a leaf, and the only lock that outlives a request. An [EventStream] owns one goroutine until
+// it is closed.
 package web

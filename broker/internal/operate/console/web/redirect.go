@@ -21,7 +21,8 @@ func Redirect(w http.ResponseWriter, r *Request, path, message string) error {
 	if message != "" {
 		setMessage(w, r, base64.RawURLEncoding.EncodeToString([]byte(message)), 60)
 	}
-	w.Header().Set("Location", LocalPath(path))
+	r.Outcome = Outcome{Status: http.StatusSeeOther, Location: LocalPath(path), Message: message}
+	w.Header().Set("Location", r.Outcome.Location)
 	w.WriteHeader(http.StatusSeeOther)
 	return nil
 }

@@ -26,12 +26,20 @@ type Route struct {
 	Stream bool
 	// Public marks a route that needs no login and is served in read-only mode. Its requests have no Caller.
 	Public bool
+	// MaxForm is the size limit of a page's form, and 0 for all other routes. See [Form].
+	MaxForm int64
 }
 
 // Get returns a route that only reads.
 func Get(path string, h Handler) Route { return Route{Method: http.MethodGet, Path: path, Handle: h} }
 
-// Post returns a route that changes something.
+// Form returns the route for the form of a page, which [Submissions] reads and carries out once. After a change, the
+// handler must answer with [Redirect].
+func Form(path string, limit int64, h Handler) Route {
+	return Route{Method: http.MethodPost, Path: path, Handle: h, MaxForm: limit}
+}
+
+// Post returns a route of the API that changes something.
 func Post(path string, h Handler) Route { return Route{Method: http.MethodPost, Path: path, Handle: h} }
 
 // Patch returns a route that changes a part of something.
@@ -58,6 +66,7 @@ type Request struct {
 	ReadOnly bool
 	Memory   *Memory
 	AuditLog *audit.Log // see Audit
+	Outcome  Outcome    // set by Redirect, and when a page is rendered
 }
 
 // Segment turns any name into one segment of a path. Browsers and routers give "", ".", ".." and "/" a meaning of
