@@ -68,6 +68,7 @@ func addCommands(root *cobra.Command, s streams) {
 	// A command has one parent, so each further place needs a copy.
 	usage.Repeat(topicCommand, "produce", produce.Command(t))
 	usage.Repeat(topicCommand, "consume", consume.Command(t))
+	usage.Nest(topicCommand, find.EraseCommand(t))
 	usage.Repeat(dataCommand, "backup restore", restoreCommand(s))
 	nested := func() map[*cobra.Command][]*cobra.Command {
 		return map[*cobra.Command][]*cobra.Command{

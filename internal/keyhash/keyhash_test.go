@@ -31,32 +31,60 @@ func TestOtherHashes(t *testing.T) {
 
 func TestWhatASampleShows(t *testing.T) {
 	for name, c := range map[string]struct {
-		writers          []Hash
-		keys, partitions int // as written; the topic has 6 partitions
-		used, fitting    Hash
-		old, fresh       bool // whether a key of the sample, and another one, get a warning
+		writers               []Hash
+		keys, partitions      int // as written; the topic has 6 partitions
+		chosen, used, fitting Hash
+		old, fresh            bool // whether a key of the sample, and another one, get a warning
 	}{
-		"the same hash":       {[]Hash{Java}, 30, 6, Default, Default, false, false},
-		"librdkafka":          {[]Hash{Librdkafka}, 30, 6, Default, Librdkafka, true, true},
-		"few keys":            {[]Hash{Sarama}, 4, 6, Default, Sarama, true, false},
-		"two hashes":          {[]Hash{Java, Sarama}, 30, 6, Default, Sarama, true, true},
-		"two, and one chosen": {[]Hash{Java, Sarama}, 30, 6, Sarama, Default, false, false},
-		"a wrong choice":      {[]Hash{Java}, 30, 6, Sarama, Java, true, true},
-		"added partitions":    {[]Hash{Java}, 30, 5, Default, Default, true, true},
+		"an empty topic":      {nil, 0, 6, Default, Java, Default, false, false},
+		"the same hash":       {[]Hash{Java}, 30, 6, Default, Java, Default, false, false},
+		"librdkafka":          {[]Hash{Librdkafka}, 30, 6, Default, Librdkafka, Default, false, false},
+		"few keys":            {[]Hash{Sarama}, 4, 6, Default, Sarama, Default, false, false},
+		"two hashes":          {[]Hash{Java, Sarama}, 30, 6, Default, Java, Sarama, true, true},
+		"two, and one chosen": {[]Hash{Java, Sarama}, 30, 6, Sarama, Sarama, Default, false, false},
+		"a wrong choice":      {[]Hash{Java}, 30, 6, Sarama, Sarama, Java, true, true},
+		"added partitions":    {[]Hash{Librdkafka}, 30, 5, Default, Java, Default, true, true},
 	} {
 		s := Sample{Partitions: 6}
 		for n := range c.keys {
 			for _, h := range c.writers {
 				key := fmt.Append(nil, "user-", n)
-				s.Add(key, h.Partition(key, c.partitions))
+				s.Add(key, h.Partition(key, c.partitions), int64(n), false)
 			}
 		}
-		m, old := s.Compare(c.used), false
+		r, old := s.Route(c.chosen), false
 		for n := range c.keys {
-			old = old || m.Splits(fmt.Append(nil, "user-", n))
+			old = old || r.Splits(fmt.Append(nil, "user-", n))
 		}
-		if m.Fitting != c.fitting || old != c.old || m.Splits([]byte("new")) != c.fresh || m.Splits(nil) {
-			t.Errorf("%s: got %+v", name, m)
+		if r.Hash != c.used || r.Fitting != c.fitting || old != c.old || r.Splits([]byte("new")) != c.fresh ||
+			r.Splits(nil) || r.IsForeign([]byte("new")) {
+			t.Errorf("%s: got %+v", name, r)
 		}
+	}
+}
+
+func TestStrayRecordsDoNotHideTheHash(t *testing.T) {
+	s := Sample{Partitions: 6}
+	for n := range 30 {
+		key := fmt.Append(nil, "user-", n)
+		s.Add(key, Librdkafka.Partition(key, 6), 0, false)
+		s.Add(key, Java.Partition(key, 6), 1, true)
+	}
+	byHand := []byte("by hand")
+	s.Add(byHand, (Librdkafka.Partition(byHand, 6)+1)%6, 2, false)
+	if r := s.Route(Default); r.Hash != Librdkafka || !r.Splits(byHand) || r.Splits([]byte("new")) {
+		t.Errorf("got %+v", r)
+	}
+}
+
+func TestAHashThatFitsBesideAnotherIsNotFollowed(t *testing.T) {
+	key := []byte("k")
+	for Librdkafka.Partition(key, 6) != Sarama.Partition(key, 6) || Java.Partition(key, 6) == Sarama.Partition(key, 6) {
+		key = append(key, 'x')
+	}
+	s := Sample{Partitions: 6}
+	s.Add(key, Sarama.Partition(key, 6), 0, false)
+	if r := s.Route(Default); r.Hash != Java || !r.Splits(key) {
+		t.Errorf("got %+v", r)
 	}
 }

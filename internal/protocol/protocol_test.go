@@ -33,7 +33,8 @@ func TestNamesAndBytes(t *testing.T) {
 	const path = "testdata/messages.txt"
 	got := strings.Join([]string{
 		exchange(t, ExplainTopic), exchange(t, DescribeTiering), exchange(t, ExplainGroup), exchange(t, ExplainTxn),
-		exchange(t, Search), exchange(t, SearchFiltered), exchange(t, Scrub), exchange(t, JudgeAccess),
+		exchange(t, Search), exchange(t, SearchFiltered), exchange(t, SearchEncodings),
+		exchange(t, Scrub), exchange(t, JudgeAccess),
 		exchange(t, ConfirmHanging), exchange(t, CompareCredentials),
 		exchange(t, DescribeBackup), exchange(t, VerifyBackup), exchange(t, RestoreTopic), exchange(t, ContinuesCluster),
 		exchange(t, PrepareDeletion),

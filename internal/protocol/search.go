@@ -8,6 +8,9 @@ const (
 	SearchFiltered Question[SearchQuery, Found] = "records.search.filtered"
 )
 
+// SearchEncodings is the same question for a client that relies on EveryEncoding, which a broker of 0.8 ignores.
+const SearchEncodings Question[SearchQuery, Found] = "records.search.encodings"
+
 // SearchQuery asks for the records that have a key and meet a filter. With a filter, a nil Key stands for any key.
 // Otherwise null keys are never found.
 type SearchQuery struct {
@@ -23,6 +26,9 @@ type SearchQuery struct {
 	// KeyAsShown says that Key may have been copied from a command's output or from the console. If no record has these
 	// bytes as its key, the search goes on with the keys that are shown like them.
 	KeyAsShown bool `json:"key_as_shown,omitempty"`
+	// EveryEncoding makes KeyAsShown find the keys that any schema decodes to Key, also beside a key with those very bytes.
+	// With the schema registry on, that takes a scan.
+	EveryEncoding bool `json:"every_encoding,omitempty"`
 }
 
 // Source is what is read, and how much of each record.

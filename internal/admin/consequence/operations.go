@@ -9,6 +9,7 @@ type Operation string
 const (
 	DeleteTopic            Operation = "Delete a topic"
 	TrimTopic              Operation = "Trim a topic"
+	EraseKey               Operation = "Erase a key"
 	AddPartitions          Operation = "Add partitions"
 	AddCompactedPartitions Operation = "Add partitions to a compacted topic"
 	LowerReplicationFactor Operation = "Lower the replication factor"
@@ -39,6 +40,7 @@ func operationRows() []operationRow {
 	return []operationRow{
 		{DeleteTopic, DeletesRecords | Irreversible, "the records of a deleted topic are gone for good"},
 		{TrimTopic, DeletesRecords | Irreversible, "trimmed records are deleted even if a group has not read them"},
+		{EraseKey, DeletesRecords | Irreversible, "the values of an erased key are deleted even if a group has not read them"},
 		{AddPartitions, Irreversible, "keys will map to other partitions, and partitions cannot be removed"},
 		{AddCompactedPartitions, Irreversible, "keys will map to other partitions, so compaction will never remove " +
 			"their old values, and partitions cannot be removed"},

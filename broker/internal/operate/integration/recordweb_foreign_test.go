@@ -146,16 +146,32 @@ func TestMatchesAreDownloadedAsProduceReadsThem(t *testing.T) {
 	f.want(got, "[k/ff/1/false/1 k/78/20000/false/0 k//0/true/0]")
 }
 
-func TestProducingWarnsOfAnotherHash(t *testing.T) {
+func TestProducingFollowsAnotherHash(t *testing.T) {
 	f := startRecordPages(t, 6)
 	for n := range 20 {
 		key := fmt.Append(nil, "user-", n)
 		f.writeRaw(keyhash.Sarama.Partition(key, 6), key, key)
 	}
+	for n := range 5 {
+		key := fmt.Sprint("new-", n)
+		partition := keyhash.Sarama.Partition([]byte(key), 6)
+		f.Post(topicPath+"?timeout_ms=25000&key="+key, "v").Want(200, fmt.Sprint(`"partition":`, partition)).Without("warning")
+		f.Form("/topics/t", "record_key", key, "record_value", "v").Follow().
+			Want(200, fmt.Sprint("written to partition ", partition)).Without("Warning")
+	}
 	const path = topicPath + "?timeout_ms=25000&key=user-1"
-	f.Post(path, "v").Want(200, "send them with partitioner=sarama")
-	f.Form("/topics/t", "record_key", "user-1").Follow().Want(200, "send them with the partitioner sarama")
-	f.Post(path+"&partitioner=sarama", "v").
-		Want(200, fmt.Sprint(`"partition":`, keyhash.Sarama.Partition([]byte("user-1"), 6))).Without("warning")
+	f.Post(path+"&partitioner=java", "v").
+		Want(200, fmt.Sprint(`"partition":`, keyhash.Java.Partition([]byte("user-1"), 6)), "send them with partitioner=sarama")
 	f.Post(path+"&partitioner=crc", "v").Want(400, "librdkafka")
+}
+
+func TestTheFormAsksBeforeItSplitsAKey(t *testing.T) {
+	f := startRecordPages(t, 6)
+	for n := range 30 {
+		f.writeRaw(0, fmt.Append(nil, "user-", n), []byte("v"))
+	}
+	f.Form("/topics/t", "record_key", "new", "record_value", "v").Want(409, "was not written", "choose a partition")
+	f.Get("/topics/t?key=new").Want(200, "No record has this key")
+	f.Form("/topics/t", "record_key", "new", "record_value", "v", "record_partition", "0").Want(303)
+	f.Post(topicPath+"?timeout_ms=25000&key=other", "v").Want(200, "name the key's partition")
 }

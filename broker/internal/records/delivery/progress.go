@@ -15,8 +15,12 @@ import (
 	"gregor/internal/keyhash"
 )
 
-// progressFormat is the format of progress that this version reads and writes.
-const progressFormat = 1
+// The formats of progress. The second is written only while the round has a Hash. A broker of 0.8 would repeat that round
+// with Java's, and so double some records and lose others; the number makes it wait instead.
+const (
+	progressFormat = 1
+	hashedFormat   = 2
+)
 
 // progress is what is stored for a partition.
 type progress struct {
@@ -37,6 +41,8 @@ type intent struct {
 	TargetID   string `json:"target_id"`
 	Partitions int    `json:"partitions"` // of the target
 	Aligned    bool   `json:"aligned"`    // the source had as many
+	// Hash is that of the target's other producers, unless it is Java's.
+	Hash keyhash.Hash `json:"hash,omitempty"`
 
 	// Each round has an epoch of its own, and writes one batch with sequence 0 to each partition.
 	ProducerID    int64 `json:"producer_id"`
@@ -53,10 +59,20 @@ func (in *intent) route(source int32, key []byte) int32 {
 	switch {
 	case in.Aligned:
 		return source
-	case key != nil:
+	case len(key) > 0:
+		return in.Hash.Partition(key, in.Partitions)
+	case key != nil: // the Hash may not have been chosen yet
 		return keyhash.Java.Partition(key, in.Partitions)
 	}
 	return int32((int(source) + int(in.ProducerEpoch)) % in.Partitions)
+}
+
+func encodeProgress(leaderEpoch int32, cursor timetable.Cursor, round *intent) ([]byte, error) {
+	format := progressFormat
+	if round != nil && round.Hash != keyhash.Default {
+		format = hashedFormat
+	}
+	return json.Marshal(progress{format, leaderEpoch, cursor, round})
 }
 
 func decodeProgress(value deliverystate.Value) (progress, error) {
@@ -66,7 +82,7 @@ func decodeProgress(value deliverystate.Value) (progress, error) {
 			return progress{}, fmt.Errorf("the stored progress cannot be read: %w", err)
 		}
 	}
-	if stored.Format != progressFormat {
+	if stored.Format != progressFormat && stored.Format != hashedFormat {
 		return progress{}, fmt.Errorf("the stored progress has format %d; upgrade this broker", stored.Format)
 	}
 	return stored, nil
@@ -113,7 +129,7 @@ func (s *session) save(ctx context.Context, cursor timetable.Cursor, round *inte
 	if !leadership.IsLeader {
 		return kerr.NotLeaderForPartition
 	}
-	state, err := json.Marshal(progress{progressFormat, leadership.Epoch, cursor, round})
+	state, err := encodeProgress(leadership.Epoch, cursor, round)
 	if err == nil {
 		err = flush(s.partition)
 	}

@@ -4,6 +4,7 @@ import (
 	"context"
 	"fmt"
 	"math"
+	"sync"
 
 	"github.com/twmb/franz-go/pkg/kerr"
 
@@ -76,6 +77,7 @@ func (s *session) plan(ctx context.Context, now int64) (*round, error) {
 	in.ProducerID, in.ProducerEpoch = s.last.ProducerID, s.last.ProducerEpoch+1
 
 	a := admission{intent: in, source: s.partition.Index, target: target, sizes: make(map[int32]int)}
+	a.chooseHash = sync.OnceValue(func() error { return s.chooseHash(ctx, in) })
 	taken := s.table.Take(now, a.admit)
 	if taken == nil {
 		return nil, a.refusal
@@ -110,10 +112,17 @@ type admission struct {
 	sizes   map[int32]int // by partition
 	total   int
 	refusal error // why the first record was not admitted
+	// chooseHash sets the intent's Hash. It is called only for a key, because it may read the target.
+	chooseHash func() error
 }
 
 func (a *admission) admit(e timetable.Entry) bool {
 	conf, key := a.target.Config(), keyOf(e.Payload)
+	if len(key) > 0 {
+		if a.refusal = a.chooseHash(); a.refusal != nil {
+			return false
+		}
+	}
 	n, size := a.intent.route(a.source, key), len(e.Payload)+recordOverhead
 	fits := batch.HeaderSize+a.sizes[n]+size <= produce.RoomInBatch(conf) && a.total+size <= roundBytes
 	if !fits && a.total > 0 {

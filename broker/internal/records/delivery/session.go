@@ -31,6 +31,8 @@ type session struct {
 	backlog    int64
 	unfinished *intent // the round to repeat first
 	last       *intent // the latest round of this session's own
+	// unreadSince is when the target's keys first could not be read, or zero if they could at the last attempt.
+	unreadSince time.Time
 
 	task      chan error // gets the result of the task; nil while there is none
 	round     *round     // what the task delivers, if anything

@@ -1,10 +1,12 @@
 package integration_test
 
 import (
+	"context"
 	"fmt"
 	"net/netip"
 	"slices"
 	"strings"
+	"sync/atomic"
 	"testing"
 	"time"
 
@@ -293,16 +295,71 @@ func awaitSettled(t testing.TB, b *brokertest.Broker) {
 	waittest.For(t, func() bool { return !strings.Contains(fmt.Sprint(storedProgress(t, b)), `"round"`) })
 }
 
-func TestDeliveryWarnsOfATargetWithAnotherHash(t *testing.T) {
-	t.Parallel()
+// startHashed starts a node whose target has ten keys in each of the places that the hashes choose.
+func startHashed(t *testing.T, hashes ...keyhash.Hash) *node {
 	n := newNode(t).start()
 	n.create(target, 3)
 	n.create(source, 1, delivering()...)
-	keys := numbered(0, 10, "")
-	for _, key := range keys {
-		record := kafkatest.NewRecord(key, key, n.clock.now().UnixMilli())
-		n.Produce(target, keyhash.Librdkafka.Partition([]byte(key), 3), kafkatest.Batch(t, 0, record))
+	for _, key := range numbered(0, 10, "") {
+		for _, hash := range hashes {
+			record := kafkatest.NewRecord(key, key, n.clock.now().UnixMilli())
+			n.Produce(target, hash.Partition([]byte(key), 3), kafkatest.Batch(t, 0, record))
+		}
 	}
-	send(t, n.Client, 0, keys...)
-	waittest.For(t, func() bool { return strings.Contains(n.log.String(), "they fit the librdkafka partitioner") })
+	return n
+}
+
+func wantHashed(t *testing.T, n *node, hash keyhash.Hash, records int) {
+	t.Helper()
+	waittest.For(t, func() bool { return len(values(t, n.Topic(target).Partitions()...)) >= records })
+	awaitSettled(t, n.Broker)
+	for _, p := range n.Topic(target).Partitions() {
+		for _, key := range values(t, p) {
+			if records--; p.Index != hash.Partition([]byte(key), 3) {
+				t.Errorf("key %s is in partition %d", key, p.Index)
+			}
+		}
+	}
+	if records != 0 {
+		t.Errorf("%d records were delivered twice", -records)
+	}
+}
+
+func TestDeliveryFollowsTheHashOfItsTarget(t *testing.T) {
+	t.Parallel()
+	n := startHashed(t, keyhash.Librdkafka)
+	send(t, n.Client, 0, numbered(0, 20, "")...)
+	wantHashed(t, n, keyhash.Librdkafka, 30)
+}
+
+func TestARepeatedRoundKeepsItsHash(t *testing.T) {
+	t.Parallel()
+	n := startHashed(t, keyhash.Sarama)
+	var appends atomic.Int32
+	n.intercept.Store(new(func(step string) error {
+		if step == "before append" && appends.Add(1) > 1 {
+			return context.DeadlineExceeded
+		}
+		return nil
+	}))
+	send(t, n.Client, 0, numbered(10, 20, "")...)
+	waittest.For(t, func() bool {
+		return n.hasStored(`"format":2`) && n.hasStored(`"aligned":false,"hash":"sarama"`) && appends.Load() > 1
+	})
+	n.force(target, "gregor.read.enabled", "false") // so that only the round can tell the hash
+	n.Kill()
+	n.intercept.Store(nil)
+	n.start()
+	wantHashed(t, n, keyhash.Sarama, 30)
+	if stored := fmt.Sprint(storedProgress(t, n.Broker)); !strings.Contains(stored, `"format":1`) {
+		t.Errorf("release 0.8 cannot go on from %s", stored)
+	}
+}
+
+func TestDeliveryGoesOnIfNoHashFits(t *testing.T) {
+	t.Parallel()
+	n := startHashed(t, keyhash.Librdkafka, keyhash.Sarama)
+	send(t, n.Client, 0, numbered(0, 10, "")...)
+	waittest.For(t, func() bool { return len(values(t, n.Topic(target).Partitions()...)) == 30 })
+	waittest.For(t, func() bool { return strings.Contains(n.log.String(), "than the java partitioner chooses") })
 }

@@ -2,13 +2,13 @@ package command_test
 
 import (
 	"fmt"
+	"slices"
 	"strings"
 	"testing"
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kgo"
 
-	"gregor/cmd/gregor/internal/clitest"
 	"gregor/cmd/gregor/internal/clitest/embedtest"
 	"gregor/cmd/gregor/internal/command/acl"
 	"gregor/cmd/gregor/internal/command/find"
@@ -18,31 +18,45 @@ import (
 	"gregor/internal/keyhash"
 )
 
-func TestTombstonesForKeysOfAnotherHash(t *testing.T) {
+func TestProduceFollowsTheHashOfOtherProducers(t *testing.T) {
 	b := embedtest.StartBroker(t)
-	b.CreateTopic("users", 6)
-	key := []byte("user")
-	for keyhash.Java.Partition(key, 6) == keyhash.Librdkafka.Partition(key, 6) {
-		key = append(key, 'x')
-	}
-	b.Produce(&kgo.Record{
-		Topic: "users", Key: key, Value: key,
-		Partition: keyhash.Librdkafka.Partition(key, 6), Timestamp: time.Now().Add(-time.Hour),
-	})
 	writer, finder := b.Command(produce.Command), b.Command(find.Command)
-	writer.Stdin = string(key) + ":\n"
-	check := func(warns bool, c clitest.Command, args ...string) {
-		t.Helper()
-		_, stderr, err := c.Run(append(args, "users", "--timeout=1m")...)
-		if err != nil || strings.Contains(stderr, "warning") != warns || strings.Contains(stderr, "--partitioner librdkafka") != warns {
-			t.Errorf("%q: %v\n%s", args, err, stderr)
+	for _, hash := range keyhash.All() {
+		name := string(hash)
+		b.CreateTopic(name, 6)
+		writer.Stdin = "new:v\n"
+		for n := range 12 {
+			key := fmt.Append(nil, "user-", n)
+			b.Produce(&kgo.Record{Topic: name, Key: key, Value: key, Partition: hash.Partition(key, 6)})
+			writer.Stdin += string(key) + ":\n"
+		}
+		if _, stderr, err := writer.Run(name, "-K:", "-Z", "--timeout=1m"); err != nil || stderr != "" {
+			t.Errorf("%s: %v\n%s", hash, err, stderr)
+		}
+		finder.Prints(fmt.Sprint(`"partition":`, hash.Partition([]byte("new"), 6)), name, "-k", "new", "--format=json")
+		for n := range 12 {
+			finder.Prints(`"value":null`, name, "-k", fmt.Sprint("user-", n), "--latest", "--format=json")
 		}
 	}
-	check(true, writer, "-K:", "-Z")
-	check(true, finder, "--key", string(key), "--latest")
-	check(false, writer, "-K:", "-Z", "--partitioner", "librdkafka")
-	check(false, finder, "--key", string(key), "--latest")
-	writer.Fails("must be java", "users", "--partitioner=crc")
+	writer.Fails("must be java", "java", "--partitioner=crc")
+}
+
+func TestATombstoneThatWouldMissItsKey(t *testing.T) {
+	b := embedtest.StartBroker(t)
+	b.CreateTopic("users", 6)
+	key, partition := []byte("user"), int32(0)
+	for slices.ContainsFunc(keyhash.All(), func(h keyhash.Hash) bool { return h.Partition(key, 6) == partition }) {
+		partition++
+	}
+	b.Produce(&kgo.Record{Topic: "users", Key: key, Value: key, Partition: partition, Timestamp: time.Now().Add(-time.Hour)})
+	writer := b.Command(produce.Command)
+	writer.Stdin = "other:\nuser:\n"
+	writer.Fails("line 2: the topic has keys in other partitions", words("users -K: -Z --timeout=1m")...)
+	writer.Output(words("users -K: -Z --partitioner java")...)
+	stdout, stderr, err := b.Command(find.Command).Run(words("users -k user --latest")...)
+	if err != nil || stdout != "user\n" || !strings.Contains(stderr, "a tombstone has missed") {
+		t.Errorf("%q, %v\n%s", stdout, err, stderr)
+	}
 }
 
 func TestFindTakesWhatATerminalShows(t *testing.T) {

@@ -99,6 +99,10 @@ func (f produceForm) submit(r *web.Request) (_ recordview.Result, err error) {
 	if err != nil {
 		return recordview.Result{}, err
 	}
+	if err := target.CheckRoute(r.Context(), records[0], timeout); err != nil {
+		return recordview.Result{}, web.Errorf(http.StatusConflict, "the record was not written: %v; choose a partition "+
+			"or a partitioner, or delete a key with gregor topic erase", err)
+	}
 	results := target.Produce(r.Context(), records, timeout)
 	if problem := problemOf(results); problem != nil {
 		return recordview.Result{}, problem

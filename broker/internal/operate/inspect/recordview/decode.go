@@ -4,9 +4,14 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"net/http"
+	"sync/atomic"
 	"time"
 
+	"github.com/twmb/franz-go/pkg/kerr"
+
 	"gregor/broker/internal/core/api"
+	"gregor/broker/internal/core/kafkaerr"
 	"gregor/broker/internal/operate/inspect/schemaview"
 	"gregor/internal/protocol"
 	"gregor/internal/schema/schemaclient"
@@ -44,6 +49,8 @@ type decoder struct {
 	topic    string
 	resolver *schemaclient.Resolver
 	deadline time.Time
+	// undecodedKey is why a key could not be compared, although its schema may exist.
+	undecodedKey atomic.Pointer[error]
 }
 
 // newDecoder returns nil if the step needs none, or if the registry is off.
@@ -56,7 +63,7 @@ func (s *server) newDecoder(ctx context.Context, req api.Request, in stepRequest
 		return nil
 	}
 	resolver.Timeout, resolver.MaxMisses = lookupTime, maxUnknownIDs
-	return &decoder{ctx, in.Topic, resolver, time.Now().Add(decodeTime)}
+	return &decoder{ctx: ctx, topic: in.Topic, resolver: resolver, deadline: time.Now().Add(decodeTime)}
 }
 
 func (d *decoder) field(r *batch.Record, part schemaclient.Part) schemaclient.Field {
@@ -86,8 +93,21 @@ func (d *decoder) valueAsJSON(r batch.Record) []byte {
 
 // keyAsJSON is for recordmatch.Matcher.DecodeKey.
 func (d *decoder) keyAsJSON(r batch.Record) []byte {
-	text, _, _ := d.decode(d.field(&r, schemaclient.Key)) // a key that cannot be decoded is shown as its bytes
-	return text
+	text, _, err := d.decode(d.field(&r, schemaclient.Key))
+	refusal, refused := errors.AsType[*schemaclient.Refusal](err)
+	hidden := refused && refusal.Status == http.StatusForbidden
+	if hidden || errors.Is(err, schemaclient.ErrUnavailable) || errors.Is(err, errOutOfTime) {
+		d.undecodedKey.Store(new(err))
+	}
+	return text // a key that no schema decodes is shown as its bytes
+}
+
+// keyFailure returns an error if keyAsJSON has met such a key. The receiver may be nil.
+func (d *decoder) keyFailure() error {
+	if d == nil || d.undecodedKey.Load() == nil {
+		return nil
+	}
+	return kafkaerr.New(kerr.RequestTimedOut, "its keys could not be decoded: %v", *d.undecodedKey.Load())
 }
 
 // copyDecoded returns at most cut bytes of JSON, or nil for a key or a value that needs no schema.

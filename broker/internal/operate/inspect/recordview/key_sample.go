@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"gregor/broker/internal/core/api"
+	"gregor/broker/internal/core/relay"
 	"gregor/internal/keyhash"
 	"gregor/internal/limits/lru"
 	"gregor/internal/protocol"
@@ -27,22 +28,33 @@ type keySamples struct {
 }
 
 type keySample struct {
-	keyhash.Sample
-	topicID [16]byte
-	taken   time.Time
-	filled  chan struct{}
+	topicID    [16]byte
+	partitions int
+	taken      time.Time
+
+	// Whoever has made the sample sets the fields below, and then closes filled.
+	filled chan struct{}
+	keys   *keyhash.Sample
+	// brief says that no record was read, so that the first one, which may show the topic's hash, is not missed.
+	brief bool
 }
 
-// get reports whether the sample is new, in which case the caller has to fill it.
+// get reports whether the sample is new, in which case the caller has to fill it. It then has the keys of the last one.
 func (k *keySamples) get(l layout) (_ *keySample, isNew bool) {
 	k.mu.Lock()
 	defer k.mu.Unlock()
-	sample, ok := k.byTopic.Get(l.Topic)
-	if ok && sample.topicID == l.ID && sample.Partitions == len(l.Leaders) && time.Since(sample.taken) < sampleAge {
-		return sample, false
+	sample := &keySample{topicID: l.ID, partitions: len(l.Leaders), taken: time.Now(), filled: make(chan struct{})}
+	if last, ok := k.byTopic.Get(l.Topic); ok && last.topicID == l.ID && last.partitions == len(l.Leaders) {
+		select {
+		case <-last.filled:
+		default:
+			return last, false
+		}
+		if !last.brief && time.Since(last.taken) < sampleAge {
+			return last, false
+		}
+		sample.keys = last.keys
 	}
-	sample = &keySample{topicID: l.ID, taken: time.Now(), filled: make(chan struct{})}
-	sample.Partitions = len(l.Leaders)
 	k.byTopic.Put(l.Topic, sample, 1)
 	return sample, true
 }
@@ -58,23 +70,36 @@ func (s *server) sampleKeys(ctx context.Context, _ api.Request, topic string) (*
 	if !isNew {
 		select {
 		case <-sample.filled:
-			return &sample.Sample, nil
+			return sample.keys, nil
 		case <-ctx.Done():
 			return nil, ctx.Err()
 		}
 	}
 	defer close(sample.filled)
-	source := protocol.Source{Topic: topic, Uncommitted: true, Cut: sampleKeyBytes}
+	keys, records := readKeys(ctx, self, l)
+	// An outage or a retention that has emptied the topic does not change the hash of its producers.
+	keepLast := sample.keys != nil && sample.keys.Hash() != keyhash.Default &&
+		(records == 0 || (keys.Partial && keys.Hash() == keyhash.Default))
+	if !keepLast {
+		sample.keys, sample.brief = keys, records == 0
+	}
+	return sample.keys, nil
+}
+
+func readKeys(ctx context.Context, c relay.Caller, l layout) (_ *keyhash.Sample, records int) {
+	keys := &keyhash.Sample{Partitions: len(l.Leaders), Partial: true}
+	source := protocol.Source{Topic: l.Topic, Uncommitted: true, Cut: sampleKeyBytes}
 	in, err := Query{Source: source, NewestFirst: true, Limit: sampleRecords}.request(l)
 	if err != nil {
-		return nil, err
+		return keys, 0
 	}
-	in.Live, in.ScanBytes = true, sampleScanBytes
-	g, err := gather(ctx, self, l, in)
+	in.ScanBytes = sampleScanBytes
+	g, err := gather(ctx, c, l, in)
+	keys.Partial = err != nil || len(g.Unavailable) > 0
 	for _, r := range g.records {
 		if !r.Key.Cut() {
-			sample.Add(r.Key.Data, r.Partition)
+			keys.Add(r.Key.Data, r.Partition, r.Offset, r.Value.Null())
 		}
 	}
-	return &sample.Sample, err
+	return keys, len(g.records)
 }

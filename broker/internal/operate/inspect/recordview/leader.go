@@ -74,6 +74,7 @@ func Register(registry *relay.Registry, c Config) {
 	relay.AnswerWaiting(registry, askWait, s.wait)
 	relay.AnswerWaiting(registry, protocol.Search, s.search)
 	relay.AnswerWaiting(registry, protocol.SearchFiltered, s.search)
+	relay.AnswerWaiting(registry, protocol.SearchEncodings, s.search)
 }
 
 func (s *server) search(ctx context.Context, req api.Request, q protocol.SearchQuery) (protocol.Found, error) {
@@ -157,7 +158,11 @@ func (s *server) step(ctx context.Context, req api.Request, in stepRequest) (ste
 		in.ScanBytes = int64(min(float64(in.ScanBytes), window))
 	}
 
-	out := s.runStep(ctx, t, in, matcher, s.newDecoder(ctx, req, in))
+	decoder := s.newDecoder(ctx, req, in)
+	out := s.runStep(ctx, t, in, matcher, decoder)
+	if err := decoder.keyFailure(); err != nil { // the key may be among those, so the step has to be repeated
+		out.Records, out.Partitions = nil, failed(in.Partitions, err)
+	}
 	if in.isSearch() {
 		s.SearchedBytes.Add(out.Bytes)
 	}

@@ -11,10 +11,8 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"gregor/broker/internal/core/api"
 	"gregor/broker/internal/core/kafkaerr"
 	"gregor/broker/internal/core/relay"
-	"gregor/broker/internal/records/produce"
 	"gregor/broker/internal/replication/replica"
 	"gregor/internal/keyhash"
 	"gregor/log/batch"
@@ -63,12 +61,12 @@ type Result struct {
 	Timestamp int64 // if Written
 	Err       error // unless Written
 	// Split is set for the first record that may have gone to another partition than earlier ones with its key.
-	Split *keyhash.Mismatch
+	Split *keyhash.Routing
 }
 
 // Target is a topic that a user may write to.
 type Target struct {
-	Partitioner keyhash.Hash
+	Partitioner keyhash.Hash // Default follows the topic's other producers
 
 	caller       relay.Caller
 	layout       layout
@@ -120,6 +118,7 @@ func (t Target) Produce(ctx context.Context, records []NewRecord, timeout time.D
 	ctx, cancel := context.WithDeadline(ctx, p.deadline.Add(relay.GatherTimeout))
 	defer cancel()
 
+	routing := t.route(ctx, records, timeout)
 	anyPartition := sync.OnceValue(t.anyPartition)
 	queues, byLeader := map[int32]*queue{}, map[int32][]*queue{}
 	for i, r := range records {
@@ -132,7 +131,7 @@ func (t Target) Produce(ctx context.Context, records []NewRecord, timeout time.D
 		case r.Partition != nil:
 			result.Partition = *r.Partition
 		case r.Key != nil:
-			result.Partition = t.Partitioner.Partition(r.Key, len(t.layout.Leaders))
+			result.Partition = routing.Hash.Partition(r.Key, len(t.layout.Leaders))
 		default:
 			result.Partition = anyPartition()
 		}
@@ -147,28 +146,15 @@ func (t Target) Produce(ctx context.Context, records []NewRecord, timeout time.D
 		}
 		q.records = append(q.records, i)
 	}
-	p.markSplit(ctx, timeout/4)
+	if i := t.firstSplit(routing, records); i >= 0 {
+		p.results[i].Split = &routing
+	}
 	var calls []func() error
 	for leader, queues := range byLeader {
 		calls = append(calls, func() error { p.drain(ctx, leader, queues); return nil })
 	}
 	_ = relay.Together(calls...) // each result has its own error
 	return p.results
-}
-
-// markSplit sets Result.Split. A user who may not read the topic learns nothing about single keys.
-func (p *production) markSplit(ctx context.Context, limit time.Duration) {
-	isHashed := func(r NewRecord) bool { return r.Partition == nil && len(r.Key) > 0 }
-	if len(p.layout.Leaders) < 2 || !slices.ContainsFunc(p.records, isHashed) {
-		return
-	}
-	ctx, cancel := context.WithTimeout(ctx, limit)
-	defer cancel()
-	mismatch := produce.CompareKeys(ctx, p.caller, p.Topic(), p.Partitioner)
-	first := slices.IndexFunc(p.records, func(r NewRecord) bool { return isHashed(r) && mismatch.Splits(r.Key) })
-	if first >= 0 && (mismatch.Widespread() || p.caller.Request().May(api.Read, api.Topic(p.Topic()))) {
-		p.results[first].Split = &mismatch
-	}
 }
 
 // anyPartition returns a partition that takes records or, if none does, one whose error says why.

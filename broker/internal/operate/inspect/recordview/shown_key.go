@@ -11,7 +11,8 @@ import (
 )
 
 // A search with KeyAsShown first looks for the exact bytes, so that it uses the index and never mixes a key with similar
-// ones. A second pass follows only if that finds nothing. These prefixes of Found.Next say how far it has come.
+// ones. A second pass follows only if that finds nothing, and it is the only pass if schemas may have given the key several
+// encodings. These prefixes of Found.Next say how far it has come.
 const (
 	nothingYet = "none:"
 	hexPass    = "hex:"
@@ -24,6 +25,9 @@ func searchShownKey(ctx context.Context, c relay.Caller, l layout, q protocol.Se
 			q.After = after
 			return secondPass(ctx, c, l, q, pass)
 		}
+	}
+	if q.After == "" && mayHaveEncodings(ctx, c, q) {
+		return secondPass(ctx, c, l, q, shownPass)
 	}
 	noneBefore := q.After == "" || strings.HasPrefix(q.After, nothingYet)
 	q.After, q.KeyAsShown = strings.TrimPrefix(q.After, nothingYet), false
@@ -41,6 +45,13 @@ func searchShownKey(ctx context.Context, c relay.Caller, l layout, q protocol.Se
 	}
 	q.After = ""
 	return secondPass(ctx, c, l, q, pass)
+}
+
+func mayHaveEncodings(ctx context.Context, c relay.Caller, q protocol.SearchQuery) bool {
+	if len(q.Key) == 0 || len(q.Key) > recordmatch.MaxTextBytes || !schemaview.Enabled(ctx, c) {
+		return false
+	}
+	return q.EveryEncoding || schemaview.HasKeySubject(ctx, c, q.Topic)
 }
 
 // choosePass returns "" if no other key is shown like that of q.

@@ -74,12 +74,11 @@ func UsualSchemas(ctx context.Context, c relay.Caller, topic string) schemaclien
 // MayBeDecodedKey reports whether text, which is not empty, may be the JSON of a topic's key that has a schema. A key that
 // is an object need not have the usual subject.
 func MayBeDecodedKey(ctx context.Context, c relay.Caller, topic string, text []byte) bool {
-	if !Enabled(ctx, c) {
-		return false
-	}
-	if text[0] == '{' {
-		return true
-	}
+	return Enabled(ctx, c) && (text[0] == '{' || HasKeySubject(ctx, c, topic))
+}
+
+// HasKeySubject reports whether the registry has the subject TOPIC-key, or is too slow to tell.
+func HasKeySubject(ctx context.Context, c relay.Caller, topic string) bool {
 	ctx, cancel := context.WithTimeout(ctx, time.Second)
 	defer cancel()
 	_, err := clientOf(c).SubjectVersions(ctx, schemaclient.Key.Subject(topic))

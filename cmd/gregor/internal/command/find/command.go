@@ -2,11 +2,8 @@ package find
 
 import (
 	"context"
-	"encoding/base64"
-	"encoding/hex"
 	"errors"
 	"fmt"
-	"strings"
 	"time"
 
 	"github.com/spf13/cobra"
@@ -37,7 +34,7 @@ func (noMatch) Unwrap() error   { return ErrNone }
 const ExitNone = 3
 
 type options struct {
-	key, keyHex, keyBase64 string
+	key                    keyFlags
 	texts, fields, headers []string
 	ignoreCase             bool
 	since, from, after     string
@@ -79,9 +76,7 @@ the search failed or is incomplete.`,
 	c.ValidArgsFunction = connect.FirstArg(s.Connection.CompleteTopics, cobra.ShellCompDirectiveNoFileComp)
 	o.decoding.AddFlags(c)
 	f := c.Flags()
-	f.StringVarP(&o.key, "key", "k", "", "the whole `KEY`, as text or as gregor shows it")
-	f.StringVar(&o.keyHex, "key-hex", "", "a binary key in `HEX`")
-	f.StringVar(&o.keyBase64, "key-base64", "", "a binary key in `BASE64`, as --format json prints it")
+	o.key.add(f)
 	f.StringArrayVar(&o.texts, "text", nil, "the value contains this `TEXT`")
 	f.BoolVarP(&o.ignoreCase, "ignore-case", "i", false, "ignore the case of --text")
 	f.StringArrayVar(&o.fields, "field", nil, "the value is JSON with this field, given as `PATH[=VALUE]`")
@@ -125,7 +120,7 @@ func (o *options) query(topic string, f *pflag.FlagSet, format terminal.Format) 
 	if q.Since, err = o.start(f); err != nil {
 		return q, err
 	}
-	if q.Key, err = o.decodeKey(f); err == nil && q.Key == nil && q.Filter.Empty() {
+	if q.Key, err = o.key.decode(f); err == nil && q.Key == nil && q.Filter.Empty() {
 		err = errors.New("name what to find with at least one of --key, --text, --field and --header")
 	}
 	return q, err
@@ -154,28 +149,16 @@ func bytesOf(texts []string) (all [][]byte) {
 	return all
 }
 
-// decodeKey returns nil if no key is given.
-func (o *options) decodeKey(f *pflag.FlagSet) (key []byte, err error) {
-	given := 0
-	if f.Changed("key") {
-		key, given = []byte(o.key), given+1
+// asker returns a function that asks for one step of a search.
+func asker(
+	s *admin.Session, name protocol.Question[protocol.SearchQuery, protocol.Found],
+) func(context.Context, protocol.SearchQuery) (protocol.Found, error) {
+	return func(ctx context.Context, q protocol.SearchQuery) (protocol.Found, error) {
+		return admin.Within(ctx, s, func(ctx context.Context) (f protocol.Found, err error) {
+			_, err = question.Ask(ctx, s, name, q, &f)
+			return f, err
+		})
 	}
-	if f.Changed("key-hex") {
-		if key, err = hex.AppendDecode([]byte{}, []byte(strings.ReplaceAll(o.keyHex, " ", ""))); err != nil {
-			return nil, fmt.Errorf("--key-hex %q must be pairs of hexadecimal digits, such as 00ff", o.keyHex)
-		}
-		given++
-	}
-	if f.Changed("key-base64") {
-		if key, err = base64.StdEncoding.DecodeString(o.keyBase64); err != nil {
-			return nil, fmt.Errorf("--key-base64 %q must be standard base64 with padding, such as AP8=", o.keyBase64)
-		}
-		given++
-	}
-	if given > 1 {
-		return nil, errors.New("name the key with one of --key, --key-hex and --key-base64")
-	}
-	return key, nil
 }
 
 func (o *options) run(s *admin.Session, q protocol.SearchQuery) error {
@@ -185,19 +168,13 @@ func (o *options) run(s *admin.Session, q protocol.SearchQuery) error {
 	if !q.Filter.Empty() {
 		name = protocol.SearchFiltered
 	}
-	ask := func(ctx context.Context, q protocol.SearchQuery) (protocol.Found, error) {
-		return admin.Within(ctx, s, func(ctx context.Context) (f protocol.Found, err error) {
-			_, err = question.Ask(ctx, s, name, q, &f)
-			return f, err
-		})
-	}
 	out := &printer{session: s, writer: recordio.NewWriter(s.Streams, s.Format, o.separator), topic: q.Topic}
 	disconnect, err := o.decoding.Apply(ctx, &s.Connection, out.writer, s.Err)
 	if err != nil {
 		return err
 	}
 	defer disconnect()
-	err = (&search{session: s, ask: ask, out: out, count: o.count}).run(ctx, q)
+	err = (&search{session: s, ask: asker(s, name), out: out, count: o.count}).run(ctx, q)
 	switch {
 	case errors.Is(err, sockerr.ClosedPipe):
 		return nil

@@ -12,7 +12,6 @@ import (
 	"gregor/cmd/gregor/internal/client/admin"
 	"gregor/cmd/gregor/internal/client/question"
 	"gregor/cmd/gregor/internal/term/terminal"
-	"gregor/internal/keyhash"
 	"gregor/internal/problem/advice"
 	"gregor/internal/protocol"
 	"gregor/internal/sockerr"
@@ -41,8 +40,6 @@ type search struct {
 	bar     *terminal.ProgressBar
 	held    int64 // offsets behind open transactions, at most, in any step
 	notJSON bool  // some values could not be searched for fields
-
-	partitions int // of the topic
 }
 
 func (s *search) run(ctx context.Context, q protocol.SearchQuery) error {
@@ -51,6 +48,7 @@ func (s *search) run(ctx context.Context, q protocol.SearchQuery) error {
 	}
 	var latest []protocol.Record
 	var printed int64
+	var shown listing
 	step := q
 	err := s.walk(ctx, &step, func(records []protocol.Record) error {
 		if q.Latest { // a later step may find a newer one
@@ -61,6 +59,7 @@ func (s *search) run(ctx context.Context, q protocol.SearchQuery) error {
 			records = records[:min(int64(len(records)), s.count-printed)]
 		}
 		s.eraseBar()
+		shown.add(q, records)
 		err := s.out.print(records)
 		if printed += int64(len(records)); err == nil && printed == s.count {
 			return errEnough
@@ -79,14 +78,17 @@ func (s *search) run(ctx context.Context, q protocol.SearchQuery) error {
 	if err != nil && !errors.Is(err, errEnough) {
 		return err
 	}
+	if latest, err = s.conclusion(ctx, q, &shown, latest); err != nil {
+		return err
+	}
+	if s.count > 0 {
+		latest = latest[:min(int64(len(latest)), s.count-printed)]
+	}
 	if err := s.out.print(latest); err != nil {
 		return err
 	}
 	if printed == 0 && latest == nil {
 		return s.none(ctx, q)
-	}
-	if len(latest) > 0 && latest[0].Value.Null() && q.Key != nil && q.Partition == nil {
-		s.warnOfSurvivors(ctx, q, latest[0])
 	}
 	if s.notJSON {
 		s.session.Warnf(notJSONWarning)
@@ -96,27 +98,6 @@ func (s *search) run(ctx context.Context, q protocol.SearchQuery) error {
 			terminal.Count(s.held, "offset"))
 	}
 	return s.out.complete()
-}
-
-// warnOfSurvivors looks for a value that a tombstone has missed, in the partitions that other clients choose for its key.
-func (s *search) warnOfSurvivors(ctx context.Context, q protocol.SearchQuery, tombstone protocol.Record) {
-	searched := []int32{tombstone.Partition}
-	for _, hash := range keyhash.All() {
-		partition := hash.Partition(tombstone.Key.Data, max(s.partitions, 1))
-		if slices.Contains(searched, partition) {
-			continue
-		}
-		searched = append(searched, partition)
-		other := protocol.SearchQuery{Source: q.Source, Key: tombstone.Key.Data, Since: q.Since, Latest: true, Limit: 1}
-		other.Partition, other.Cut = &partition, 1
-		_ = s.walk(ctx, &other, func(records []protocol.Record) error { // the search itself has succeeded
-			if !records[0].Value.Null() {
-				s.session.Warnf("the key still has a value at offset %d of partition %d; to delete it, produce a "+
-					"tombstone with --partitioner %s", records[0].Offset, partition, hash)
-			}
-			return nil
-		})
-	}
 }
 
 // none returns ErrNone, unless a match is among the records that open transactions hold back. A topic with busy
@@ -165,7 +146,6 @@ func (s *search) walk(ctx context.Context, q *protocol.SearchQuery, each func([]
 		if err != nil && !errors.Is(err, kerr.ThrottlingQuotaExceeded) {
 			return err
 		}
-		s.partitions = max(s.partitions, f.Partitions)
 		if s.held, s.notJSON = max(s.held, f.Held), s.notJSON || f.NotJSON; len(f.Records) > 0 {
 			err := each(f.Records)
 			if errors.Is(err, errEnough) {

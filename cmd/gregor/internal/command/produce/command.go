@@ -47,6 +47,9 @@ func Command(s terminal.Streams) *cobra.Command {
 		Long: `Writes one record for each line of the files, or of standard input.
 The exit code is 0 only if the broker acknowledged every record.
 
+A key goes where the topic's other producers put it, if its recent records show
+their hash, and otherwise where Java's client puts it.
+
 With --format json a line describes a whole record, as consume prints it:
   {"key":"k","value":"v","headers":[{"key":"h","value":"x"}]}
 The output of kcat -J is accepted too.
@@ -81,7 +84,7 @@ With --schema each value is JSON, and is encoded with a registered schema.`,
 	f.VarP(&o.separator, "key-separator", "K", `split each line into key and value at this text, such as : or '\t'`)
 	f.StringArrayVarP(&o.headers, "header", "H", nil, "add the header `NAME=VALUE` to every record (can be repeated)")
 	f.Int32VarP(&o.template.Partition, "partition", "p", 0, "write to this partition instead of choosing by key")
-	f.Func("partitioner", "hash keys as this `CLIENT` does: java (default), librdkafka or sarama", o.settings.partitioner.Set)
+	f.Func("partitioner", "hash keys as this `CLIENT` does: java, librdkafka or sarama", o.settings.partitioner.Set)
 	f.BoolVar(&o.keepPartition, "keep-partition", false, "write to the partition that each JSON line names")
 	f.BoolVarP(&o.tombstones, "tombstones", "Z", false, "send empty values as null")
 	f.BoolVar(&o.raw, "raw", false, "keep CR and byte order marks, and do not convert UTF-16")

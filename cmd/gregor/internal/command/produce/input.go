@@ -162,8 +162,10 @@ func (o *options) send(sender *Sender, r *kgo.Record) error {
 		}
 		return err
 	}
+	if err := o.keys.admit(r); err != nil {
+		return err
+	}
 	o.schemas.watch(r)
-	o.keys.watch(r)
 	return sender.Send(r, nil)
 }
 

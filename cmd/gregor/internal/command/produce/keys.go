@@ -2,6 +2,7 @@ package produce
 
 import (
 	"context"
+	"encoding/hex"
 	"fmt"
 	"io"
 	"math"
@@ -12,7 +13,9 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"gregor/cmd/gregor/internal/client/fetch"
+	"gregor/cmd/gregor/internal/term/terminal"
 	"gregor/internal/keyhash"
+	"gregor/internal/problem/advice"
 )
 
 // A sample has the last records of some partitions of each leader.
@@ -22,76 +25,107 @@ const (
 	sampleBytes      = 64 << 10
 )
 
-// keyCheck warns once if a key goes to another partition than the topic's other producers choose. The zero value does
-// nothing.
+// keyCheck has a Sender put keys where the topic's other producers put them. It warns once if it cannot, and refuses a
+// tombstone that the topic's records show to be useless. The zero value does nothing.
 type keyCheck struct {
-	mismatch func() (m keyhash.Mismatch, checked bool) // reads the topic at its first call
+	sender *Sender
+	sample func() *keyhash.Sample
+	// routing is set at the first record that needs it, so that the sample has none of this command's keys.
+	routing  *keyhash.Routing
+	unknown  bool // the topic's hash could not be told, because records could not be read
 	warnings io.Writer
+	warned   bool
 }
 
 func newKeyCheck(ctx context.Context, s *Sender, limit time.Duration, warnings io.Writer) keyCheck {
-	if s.settings.manualPartitions || s.topic.partitions < 2 {
+	if s.settings.manualPartitions {
 		return keyCheck{}
 	}
-	return keyCheck{warnings: warnings, mismatch: sync.OnceValues(func() (keyhash.Mismatch, bool) {
+	return keyCheck{sender: s, warnings: warnings, sample: func() *keyhash.Sample {
 		ctx, cancel := context.WithTimeout(ctx, limit)
 		defer cancel()
-		sample, readable := sampleKeys(ctx, s.client, s.settings.Topic)
-		// A user who names the partitioner needs no reminder.
-		return sample.Compare(s.settings.partitioner), readable && ctx.Err() == nil || s.settings.partitioner != keyhash.Default
-	})}
+		return sampleKeys(ctx, s.client, s.settings.Topic)
+	}}
 }
 
-// watch is called before a record is sent, so that the sample has none of this command's keys.
-func (c *keyCheck) watch(r *kgo.Record) {
-	if c.mismatch == nil || len(r.Key) == 0 {
-		return
+// admit is called before a record is sent.
+func (c *keyCheck) admit(r *kgo.Record) error {
+	tombstone := r.Value == nil
+	if c.sender == nil || r.Key == nil || (c.sender.topic.partitions < 2 && !tombstone) {
+		return nil
 	}
-	m, checked := c.mismatch()
-	if !m.Splits(r.Key) {
-		if !checked && r.Value == nil {
-			fmt.Fprintln(c.warnings, "gregor: warning: the hash of the topic's keys could not be checked, so tombstones "+
-				"may delete nothing; the check needs READ on the topic, or name the hash with --partitioner")
-			c.mismatch = nil
-		}
-		return
+	settings := &c.sender.settings
+	chosen := settings.partitioner != keyhash.Default
+	if c.routing == nil {
+		sample := c.sample()
+		c.routing = new(sample.Route(settings.partitioner))
+		c.unknown = !chosen && c.sender.topic.partitions > 1 && sample.Partial && sample.Hash() == keyhash.Default
+		c.sender.hash.Store(&c.routing.Hash)
 	}
-	fix := "name the key's partition with --partition"
-	if m.Fitting != keyhash.Default {
-		fix = "send them with --partitioner " + string(m.Fitting)
+	switch splits := c.routing.Splits(r.Key); {
+	case tombstone && !chosen && c.routing.IsForeign(r.Key):
+		return c.refuse(r, keyhash.ForeignKey)
+	case tombstone && !chosen && splits:
+		return c.refuse(r, c.routing.Describe())
+	case c.warned:
+	case splits && c.routing.Fitting != keyhash.Default:
+		c.warn(c.routing.Describe() + "; send them with --partitioner " + string(c.routing.Fitting))
+	case splits:
+		c.warn(c.routing.Describe() + "; name the key's partition with --partition")
+	case tombstone && c.unknown:
+		c.warn("the hash of the topic's keys could not be checked, so tombstones may delete nothing; " +
+			"the check needs READ on the topic, or name the hash with --partitioner")
 	}
-	fmt.Fprintf(c.warnings, "gregor: warning: %s; %s\n", m.Describe(), fix)
-	c.mismatch = nil
+	return nil
+}
+
+func (c *keyCheck) warn(text string) {
+	c.warned = true
+	fmt.Fprintln(c.warnings, "gregor: warning: "+text)
+}
+
+func (c *keyCheck) refuse(r *kgo.Record, reason string) error {
+	flag, key := "--key", string(r.Key)
+	if terminal.Escape(key) != key {
+		flag, key = "--key-hex", hex.EncodeToString(r.Key)
+	}
+	return advice.Errorf("%s; erase the key with %s, or insist with --partitioner or --partition",
+		reason, advice.Command("topic erase", flag, key, advice.Operand(c.sender.settings.Topic)))
 }
 
 // sampleKeys leaves out what cannot be read at the first attempt, since that is no reason not to write.
-func sampleKeys(ctx context.Context, client *kgo.Client, name string) (sample *keyhash.Sample, readable bool) {
+func sampleKeys(ctx context.Context, client *kgo.Client, name string) *keyhash.Sample {
 	request := kmsg.MetadataRequest{Topics: []kmsg.MetadataRequestTopic{{Topic: &name}}, IncludeTopicAuthorizedOperations: true}
 	response, err := request.RequestWith(ctx, client)
 	if err != nil || len(response.Topics) != 1 || !mayRead(response.Topics[0].AuthorizedOperations) {
-		return new(keyhash.Sample), false
+		return &keyhash.Sample{Partial: true}
 	}
 	topic, led := response.Topics[0], map[int32][]int32{}
+	sample := &keyhash.Sample{Partitions: len(topic.Partitions)}
 	for _, p := range topic.Partitions {
-		if p.Leader >= 0 {
-			led[p.Leader] = append(led[p.Leader], p.Partition)
+		if p.Leader < 0 {
+			sample.Partial = true
+			continue
 		}
+		led[p.Leader] = append(led[p.Leader], p.Partition)
 	}
-	sample = &keyhash.Sample{Partitions: len(topic.Partitions)}
 	var reads sync.WaitGroup
 	var adding sync.Mutex
 	for leader, partitions := range led {
 		reads.Go(func() {
 			source := fetch.Partition{Leader: client.Broker(int(leader)), Topic: name, TopicID: topic.TopicID, MaxBytes: sampleBytes}
-			readLast(ctx, source, partitions, func(r *kgo.Record) {
+			complete := readLast(ctx, source, partitions, func(r *kgo.Record) {
 				adding.Lock()
 				defer adding.Unlock()
-				sample.Add(r.Key, r.Partition)
+				sample.Add(r.Key, r.Partition, r.Offset, r.Value == nil)
 			})
+			adding.Lock()
+			defer adding.Unlock()
+			sample.Partial = sample.Partial || !complete
 		})
 	}
 	reads.Wait()
-	return sample, true
+	return sample
 }
 
 // mayRead keeps a user who may only write from causing denials in the broker's audit log.
@@ -100,9 +134,10 @@ func mayRead(operations int32) bool {
 	return operations == unknown || operations&(1<<kmsg.ACLOperationRead) != 0
 }
 
-func readLast(ctx context.Context, source fetch.Partition, partitions []int32, visit func(*kgo.Record)) {
+func readLast(ctx context.Context, source fetch.Partition, partitions []int32, visit func(*kgo.Record)) (complete bool) {
 	const earliest, latest = -2, -1
 	starts, ends := listOffsets(ctx, source, partitions, earliest), listOffsets(ctx, source, partitions, latest)
+	complete = len(starts) == len(partitions) && len(ends) == len(partitions)
 	read := 0
 	for _, n := range partitions {
 		if ends[n] <= starts[n] || read == samplePartitions {
@@ -110,11 +145,13 @@ func readLast(ctx context.Context, source fetch.Partition, partitions []int32, v
 		}
 		read++
 		source.Index = n
-		records, _, _ := source.Read(ctx, max(starts[n], ends[n]-sampleRecords))
+		records, _, err := source.Read(ctx, max(starts[n], ends[n]-sampleRecords))
+		complete = complete && err == nil
 		for _, r := range records {
 			visit(r)
 		}
 	}
+	return complete
 }
 
 // listOffsets asks the leader itself, because the client would keep retrying a partition that is closed.
@@ -129,7 +166,9 @@ func listOffsets(ctx context.Context, source fetch.Partition, partitions []int32
 	request.Topics = []kmsg.ListOffsetsRequestTopic{topic}
 	if response, err := request.RequestWith(ctx, source.Leader); err == nil && len(response.Topics) == 1 {
 		for _, p := range response.Topics[0].Partitions {
-			offsets[p.Partition] = p.Offset
+			if p.ErrorCode == 0 {
+				offsets[p.Partition] = p.Offset
+			}
 		}
 	}
 	return offsets

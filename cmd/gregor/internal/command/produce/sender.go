@@ -17,6 +17,7 @@ import (
 	"gregor/cmd/gregor/internal/client/connect"
 	"gregor/cmd/gregor/internal/client/rejection"
 	"gregor/cmd/gregor/internal/term/terminal"
+	"gregor/internal/keyhash"
 )
 
 // Upper bounds of what the encoding adds to a batch of one record, and to each header.
@@ -30,6 +31,7 @@ type Sender struct {
 	client   *kgo.Client
 	settings Settings
 	topic    topicInfo
+	hash     atomic.Pointer[keyhash.Hash] // of keys; it may be replaced until the first key is sent
 
 	ctx      context.Context // ends with the first failure
 	fail     context.CancelCauseFunc
@@ -45,11 +47,12 @@ type Sender struct {
 // NewSender connects and waits for the topic. Only that wait depends on ctx, so that records are still delivered
 // after an interrupt. The caller must call Close.
 func NewSender(ctx context.Context, cluster *connect.Options, settings Settings) (*Sender, error) {
-	opts, err := settings.clientOptions()
+	s := &Sender{settings: settings, free: make(chan *chunk, chunkCount)}
+	s.hash.Store(&settings.partitioner)
+	opts, err := settings.clientOptions(func(key []byte, n int) int { return int(s.hash.Load().Partition(key, n)) })
 	if err != nil {
 		return nil, err
 	}
-	s := &Sender{settings: settings, free: make(chan *chunk, chunkCount)}
 	control, err := cluster.Client(ctx)
 	if err != nil {
 		return nil, err

@@ -36,7 +36,12 @@ func (s *Settings) AddFlags(c *cobra.Command) {
 	}
 }
 
-func (s *Settings) clientOptions() ([]kgo.Opt, error) {
+// ToPartitions returns the default settings for records that name their partitions.
+func ToPartitions(topic string) Settings {
+	return Settings{Topic: topic, acks: "all", compression: "none", manualPartitions: true}
+}
+
+func (s *Settings) clientOptions(hasher kgo.PartitionerHasher) ([]kgo.Opt, error) {
 	codec, ok := map[string]kgo.CompressionCodec{
 		"none": kgo.NoCompression(), "gzip": kgo.GzipCompression(), "snappy": kgo.SnappyCompression(),
 		"lz4": kgo.Lz4Compression(), "zstd": kgo.ZstdCompression(),
@@ -55,9 +60,9 @@ func (s *Settings) clientOptions() ([]kgo.Opt, error) {
 	}
 	if s.manualPartitions {
 		opts = append(opts, kgo.RecordPartitioner(kgo.ManualPartitioner()))
-	} else if s.partitioner != keyhash.Default {
-		hasher := func(key []byte, partitions int) int { return int(s.partitioner.Partition(key, partitions)) }
-		opts = append(opts, kgo.RecordPartitioner(kgo.StickyKeyPartitioner(hasher)))
+	} else {
+		const adaptive, byKey = true, true // as in the library's default
+		opts = append(opts, kgo.RecordPartitioner(kgo.UniformBytesPartitioner(64<<10, adaptive, byKey, hasher)))
 	}
 	switch s.acks {
 	case "all", "-1":
