@@ -64,7 +64,7 @@ func TestCommands(t *testing.T) {
 		{args: []string{"config", "check", "\x1b[2J"}, code: 1, want: `gregor: \x1b[2J`},
 		{args: []string{"topic", "list", "--timeout", "5"}, code: 1, want: `--timeout "5": must be a duration with a unit`},
 		{args: []string{"health", "--wait", "5"}, code: 1, want: `--wait "5": must be a duration with a unit`},
-		{args: []string{"perf", "produce", "--size", "1KB"}, code: 1, want: `--size "1KB": must be a whole number`},
+		{args: []string{"perf", "produce", "--count", "1KB"}, code: 1, want: `--count "1KB": must be a whole number`},
 		{args: []string{"topic", "create", "-r", "99999"}, code: 1, want: `"99999": is out of range`},
 		{args: []string{"stats", "live", "-n", "-1"}, code: 1, want: "0 or more"},
 		{args: []string{"help", "serve"}, want: "--data-dir"},

@@ -14,6 +14,7 @@ import (
 	"gregor/broker"
 	"gregor/cmd/gregor/internal/serve"
 	"gregor/cmd/gregor/internal/term/terminal"
+	"gregor/cmd/gregor/internal/term/usage"
 	"gregor/internal/config"
 )
 
@@ -43,7 +44,7 @@ Flags, environment variables and dynamic settings still override the file.`,
 	c.Flags().StringVarP(&o.dir, "data-dir", "d", "./gregor-data",
 		"data directory of the broker, or its log.dirs separated by commas")
 	c.Flags().IntVar(&o.pid, "pid", 0, "process ID of the broker, instead of --data-dir")
-	c.Flags().DurationVar(&o.timeout, "timeout", 10*time.Second, "how long to wait for the result")
+	usage.DurationVar(c.Flags(), &o.timeout, "timeout", 10*time.Second, "how long to wait for the result")
 	c.MarkFlagsMutuallyExclusive("data-dir", "pid")
 	o.format.AddFlag(c)
 	return c

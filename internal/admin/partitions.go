@@ -44,6 +44,42 @@ func ParseSelection(selectors []string) Selection {
 	return s
 }
 
+// CutPartition splits the name by which pages and messages call a partition, such as "orders-3". It reports false
+// unless the part before the number is one of the topics, and the whole name is not.
+func CutPartition(name string, topics []string) (topic, number string, ok bool) {
+	topic, number, ok = cutNumber(name)
+	return topic, number, ok && slices.Contains(topics, topic) && !slices.Contains(topics, name)
+}
+
+func cutNumber(name string) (topic, number string, ok bool) {
+	topic, number, _ = strings.CutLast(name, "-")
+	_, err := strconv.ParseUint(number, 10, 31)
+	return topic, number, err == nil && !strings.Contains(topic, ":")
+}
+
+// ResolveSelectors rewrites each selector that names a partition, such as "orders-3", for [ParseSelection].
+func ResolveSelectors(ctx context.Context, c Cluster, selectors []string) ([]string, error) {
+	var names []string
+	resolved := slices.Clone(selectors)
+	for i, selector := range selectors {
+		if _, _, ok := cutNumber(selector); !ok {
+			continue
+		}
+		if names == nil {
+			// Asking for the name itself would count as a denied request for a user with rights on single topics.
+			topics, err := DescribeTopics(ctx, c, Target{}, nil)
+			if err != nil {
+				return nil, err
+			}
+			names = slices.Collect(maps.Keys(topics))
+		}
+		if topic, number, ok := CutPartition(selector, names); ok {
+			resolved[i] = topic + ":" + number
+		}
+	}
+	return resolved, nil
+}
+
 // UnknownTopicError names a topic that does not exist.
 type UnknownTopicError struct{ Topic string }
 

@@ -6,19 +6,19 @@ import (
 	"fmt"
 	"slices"
 	"strconv"
-	"strings"
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"gregor/internal/limits/units"
 	"gregor/internal/protocol"
 	"gregor/internal/protocol/placement"
 	"gregor/log/skipped"
 )
 
 // PositionForms lists the ways to write a position, for help texts.
-const PositionForms = "start, end, an offset, -N (before the end), an age (10m, 7d) or a time (2026-01-31T08:00)"
+const PositionForms = "start, end, an offset, -N (before the end), " + units.MomentForms
 
 type positionKind int
 
@@ -61,29 +61,10 @@ func ParsePosition(text string, now time.Time) (Position, error) {
 		}
 		return Position{text, atOffset, n}, nil
 	}
-	if t, ok := ParseTime(text, now); ok {
+	if t, ok := units.ParseMoment(text, now); ok {
 		return Position{text, atTime, AtTime(t).n}, nil
 	}
 	return Position{}, errors.New("must be " + PositionForms)
-}
-
-// ParseTime reads an age, which counts back from now, or a time. A time without a zone is in the zone of now.
-func ParseTime(text string, now time.Time) (time.Time, bool) {
-	age := strings.TrimPrefix(strings.TrimSuffix(text, " ago"), "-")
-	if digits, ok := strings.CutSuffix(age, "d"); ok {
-		days, err := strconv.ParseUint(digits, 10, 16)
-		return now.Add(-time.Duration(days) * 24 * time.Hour), err == nil
-	}
-	if d, err := time.ParseDuration(age); err == nil {
-		return now.Add(-d), d >= 0 && age[0] != '+'
-	}
-	for _, clock := range []string{"", "T15:04", "T15:04Z07:00", "T15:04:05", "T15:04:05Z07:00", "T15:04:05Z0700"} {
-		t, err := time.ParseInLocation(time.DateOnly+clock, strings.Replace(text, " ", "T", 1), now.Location())
-		if err == nil {
-			return t, true
-		}
-	}
-	return time.Time{}, false
 }
 
 // String returns the position as it was written.

@@ -6,14 +6,13 @@ import (
 	"errors"
 	"fmt"
 	"maps"
-	"math"
 	"slices"
 	"strconv"
 	"strings"
 
-	"github.com/dustin/go-humanize"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"gregor/internal/limits/units"
 	"gregor/internal/protocol/placement"
 )
 
@@ -33,11 +32,11 @@ const (
 
 // ParseRate reads a throttle such as 50MB, and returns bytes per second.
 func ParseRate(text string) (int64, error) {
-	n, err := humanize.ParseBytes(strings.TrimSuffix(text, "/s"))
-	if err != nil || n < minRate || n > math.MaxInt64 {
+	n, err := units.ParseRate(text)
+	if err != nil || n < minRate {
 		return 0, errors.New("must be bytes per second, at least 1KB, such as 50MB or 1GiB")
 	}
-	return int64(n), nil
+	return n, nil
 }
 
 // Throttle limits the traffic of the moves on each of the running brokers that takes part. It uses the settings that

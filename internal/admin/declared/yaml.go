@@ -315,7 +315,7 @@ func (e entry) duration(key string) *time.Duration {
 	if !e.has(key) {
 		return nil
 	}
-	d, err := time.ParseDuration(e.text(key))
+	d, err := units.ParseDuration(e.text(key))
 	if err != nil {
 		e.failf(e.values[key], "%s is %.40q; write a time with its unit, such as 30s, 5m or 2h", key, e.text(key))
 	}

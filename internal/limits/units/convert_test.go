@@ -60,3 +60,28 @@ func FuzzConvert(f *testing.F) {
 		}
 	})
 }
+
+func TestSizesAndDurationsMeanWhatSettingsMean(t *testing.T) {
+	for _, text := range []string{"400KB", "2 MB", "1.3MiB", "50M", "1g", "500"} {
+		setting, _ := Convert("producer_byte_rate", text)
+		if rate, err := ParseRate(text + "/s"); err != nil || strconv.FormatInt(rate, 10) != setting {
+			t.Errorf("%s is %s as a setting, and %d as a rate: %v", text, setting, rate, err)
+		}
+	}
+	for _, text := range []string{"7d", "1h30m", "10 minutes", "1.5h", "250ms"} {
+		setting, _ := Convert("retention.ms", text)
+		if d, err := ParseDuration(text); err != nil || strconv.FormatInt(d.Milliseconds(), 10) != setting {
+			t.Errorf("%s is %s as a setting, and %v as a duration: %v", text, setting, d, err)
+		}
+	}
+	for _, text := range []string{"", "-1", "1,5MB", "7d", "0.5", "9999999TiB"} {
+		if size, err := ParseSize(text); err == nil {
+			t.Errorf("%q is accepted as %d bytes", text, size)
+		}
+	}
+	for _, text := range []string{"", "7", "6M", "1GiB", "200000d"} {
+		if d, err := ParseDuration(text); err == nil {
+			t.Errorf("%q is accepted as %v", text, d)
+		}
+	}
+}

@@ -264,7 +264,7 @@ func TestAdminChangesOnAnotherNode(t *testing.T) {
 			waittest.For(t, func() bool {
 				rate := f.setting(fmt.Sprint("/brokers/", from), "leader.replication.throttled.rate")
 				return f.setting("/topics/a", "follower.replication.throttled.replicas") == list &&
-					(rate == "1000 dynamic_broker") == limited
+					(rate == "1024 dynamic_broker") == limited
 			})
 		}
 		awaitThrottle(fmt.Sprintf("0:%d topic", to), true)

@@ -11,6 +11,7 @@ import (
 	"gregor/cmd/gregor/internal/clitest"
 	"gregor/cmd/gregor/internal/clitest/embedtest"
 	"gregor/cmd/gregor/internal/command/group"
+	"gregor/cmd/gregor/internal/command/topic"
 )
 
 // startWithGroup returns a broker with three records in orders-0, of which group billing has read one, and none in orders-1.
@@ -24,6 +25,19 @@ func startWithGroup(t *testing.T) (*embedtest.Broker, clitest.Command) {
 	command := b.Command(group.Command)
 	command.Output("reset", "billing", "--topic", "orders:0", "--to", "1")
 	return b, command
+}
+
+func TestResetTakesAPartitionAsMessagesNameIt(t *testing.T) {
+	b, command := startWithGroup(t)
+	if got := command.Output("reset", "billing", "--topic", "orders-0", "--to", "end"); strings.Count(got, "orders") != 1 {
+		t.Errorf("it has moved more than one partition:\n%s", got)
+	}
+	command.Prints("orders 0 3 3 0", "describe", "billing")
+	b.Command(topic.Command).Fails("if you mean partition 0 of the topic orders", "trim", "orders-0", "--before", "end")
+
+	b.CreateTopic("orders-0", 1)
+	command.Prints("orders-0 0", "reset", "billing", "--topic", "orders-0", "--to", "start")
+	command.Prints("orders 0 3 3 0", "describe", "billing")
 }
 
 func TestGroupLag(t *testing.T) {

@@ -8,6 +8,7 @@ import (
 	"reflect"
 	"slices"
 	"sync"
+	"sync/atomic"
 	"testing"
 
 	"github.com/twmb/franz-go/pkg/kerr"
@@ -24,6 +25,8 @@ const (
 	lacks   denial = "lacks"   // ApiVersions does not list it
 	refuses denial = "refuses" // the response has an error code
 	hangs   denial = "hangs"   // the connection never responds again
+	// loses is no denial: the broker carries the request out, and then the connection breaks. That happens once.
+	loses denial = "loses"
 )
 
 // hostedProxy makes a broker look like a hosted service. As Event Hubs does, it ends at Fetch 6.
@@ -33,6 +36,7 @@ type hostedProxy struct {
 	broker   string
 	how      denial
 	denied   []kmsg.Key
+	hasLost  atomic.Bool
 }
 
 // startHosted returns the address of a new proxy.
@@ -64,13 +68,18 @@ func (p *hostedProxy) serve(client net.Conn) {
 	})()
 	for request := nextFrame(client); request != nil; request = nextFrame(client) {
 		key, version := kmsg.Key(binary.BigEndian.Uint16(request)), int16(binary.BigEndian.Uint16(request[2:]))
-		if p.how != refuses && slices.Contains(p.denied, key) {
+		if (p.how == lacks || p.how == hangs) && slices.Contains(p.denied, key) {
 			io.Copy(io.Discard, client)
 			return
 		}
 		sendFrame(server, request)
 		frame := nextFrame(server)
 		if frame == nil {
+			return
+		}
+		// In the requests that can be validated first, that switch comes last, before the empty tagged fields.
+		validates := (key == kmsg.CreateTopics || key == kmsg.CreatePartitions) && request[len(request)-2] == 1
+		if p.how == loses && slices.Contains(p.denied, key) && !validates && !p.hasLost.Swap(true) {
 			return
 		}
 		response, headerSize := key.Response(), 4
@@ -87,7 +96,7 @@ func (p *hostedProxy) serve(client net.Conn) {
 }
 
 func (p *hostedProxy) rewrite(response kmsg.Response) {
-	if slices.Contains(p.denied, kmsg.Key(response.Key())) {
+	if p.how == refuses && slices.Contains(p.denied, kmsg.Key(response.Key())) {
 		refuseAll(reflect.ValueOf(response).Elem())
 		return
 	}

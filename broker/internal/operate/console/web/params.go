@@ -6,7 +6,7 @@ import (
 	"time"
 
 	"gregor/broker/internal/operate/inspect/listing"
-	"gregor/internal/admin"
+	"gregor/internal/limits/units"
 )
 
 // Param returns a wildcard of the path, or else a field of the form after ReadForm, or else a parameter of the query.
@@ -57,9 +57,8 @@ func (r *Request) Time(name string) (time.Time, error) {
 	return ParseTime(name, text, time.Now())
 }
 
-// ParseTime reads a time in RFC 3339, as milliseconds since 1970, or as an age such as 10m, 1h30m or 7d. The seconds,
-// the time of day and the zone may be left out; the zone is then UTC. A time before 1970 becomes 1970, since Kafka
-// gives negative timestamps other meanings. The error names the parameter or field.
+// ParseTime reads a time as the commands do, or as milliseconds since 1970. A time without a zone is in UTC. A time
+// before 1970 becomes 1970, since Kafka gives negative timestamps other meanings. The error names the parameter.
 func ParseTime(name, text string, now time.Time) (time.Time, error) {
 	t, ok := parseTime(strings.TrimSpace(text), now)
 	if !ok || t.UTC().Year() > 9999 {
@@ -89,13 +88,14 @@ func parseTime(text string, now time.Time) (time.Time, bool) {
 	if ms, err := strconv.ParseInt(text, 10, 64); err == nil {
 		return time.UnixMilli(ms), ms >= 0
 	}
-	return admin.ParseTime(RestoreZoneSign(text), now.UTC())
+	return units.ParseMoment(RestoreZoneSign(text), now.UTC())
 }
 
 // RestoreZoneSign puts back the + of a time's zone, which a query turns into a space.
 func RestoreZoneSign(text string) string {
-	if i := strings.LastIndex(text, " "); i > len(time.DateOnly) && !strings.HasSuffix(text, " ago") {
-		return text[:i] + "+" + text[i+1:]
+	clock, zone, _ := strings.CutLast(text, " ")
+	if strings.Contains(clock, ":") && zone != "" && strings.Trim(zone, "0123456789:") == "" {
+		return clock + "+" + zone
 	}
 	return text
 }

@@ -38,6 +38,9 @@ func Preview(ctx context.Context, c relay.Caller, id string, r admin.Reset) (Pla
 	if g.Type == "" && !r.CanCreate() {
 		return Plan{}, notFound(id)
 	}
+	if r.Topics, err = admin.ResolveSelectors(ctx, adminrelay.Cluster(c), r.Topics); err != nil {
+		return Plan{}, err
+	}
 	selected, err := adminrelay.Select(ctx, c, api.Read, r.Selection(g)) // as for a commit
 	if err != nil {
 		return Plan{}, err

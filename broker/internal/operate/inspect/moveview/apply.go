@@ -51,7 +51,7 @@ func PlanCancel(ctx context.Context, c relay.Caller, selectors []string) (Plan, 
 	if err := c.Request().Check(api.Alter, api.Cluster()); err != nil {
 		return Plan{}, err
 	}
-	selected, err := adminrelay.Select(ctx, c, api.Describe, admin.ParseSelection(selectors))
+	selected, err := selectPartitions(ctx, c, selectors)
 	if err != nil {
 		return Plan{}, err
 	}

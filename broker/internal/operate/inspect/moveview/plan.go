@@ -35,6 +35,14 @@ func invalid(format string, args ...any) error {
 	return kafkaerr.New(kerr.InvalidRequest, format, args...)
 }
 
+func selectPartitions(ctx context.Context, c relay.Caller, selectors []string) ([]admin.Partition, error) {
+	selectors, err := admin.ResolveSelectors(ctx, adminrelay.Cluster(c), selectors)
+	if err != nil {
+		return nil, err
+	}
+	return adminrelay.Select(ctx, c, api.Describe, admin.ParseSelection(selectors))
+}
+
 // PlanMoves returns the moves that reach a target, and refuses those that could not finish.
 func PlanMoves(ctx context.Context, c relay.Caller, t Target) (Plan, error) {
 	if err := c.Request().Check(api.Alter, api.Cluster()); err != nil {
@@ -43,7 +51,7 @@ func PlanMoves(ctx context.Context, c relay.Caller, t Target) (Plan, error) {
 	if err := t.check(); err != nil {
 		return Plan{}, err
 	}
-	selected, err := adminrelay.Select(ctx, c, api.Describe, admin.ParseSelection(t.Topics))
+	selected, err := selectPartitions(ctx, c, t.Topics)
 	if err != nil {
 		return Plan{}, err
 	}

@@ -122,15 +122,11 @@ func (s *Session) apply(ctx context.Context, change Change) error {
 	if change.Long {
 		ctx, stop := s.UntilInterrupted()
 		defer stop()
-		return change.Apply(ctx)
+		return s.Connection.Change(ctx, change.Apply)
 	}
 	ctx, cancel := s.RenewTimeout(ctx)
 	defer cancel()
-	err := change.Apply(ctx)
-	if err != nil && ctx.Err() != nil {
-		return fmt.Errorf("%w (the change may still take effect)", s.Connection.Explain(err))
-	}
-	return err
+	return s.Connection.Change(ctx, change.Apply)
 }
 
 const nothingToChange = "Nothing to change."

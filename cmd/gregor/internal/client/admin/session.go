@@ -63,7 +63,7 @@ func (s *Session) Run(run func(ctx context.Context, args []string) error) func(*
 
 // RenewTimeout returns a context with the whole --timeout, for work that follows a wait.
 func (s *Session) RenewTimeout(ctx context.Context) (context.Context, context.CancelFunc) {
-	return context.WithTimeout(context.WithoutCancel(ctx), s.Connection.Timeout)
+	return s.Connection.WithTimeout(context.WithoutCancel(ctx))
 }
 
 // UntilInterrupted returns a context for work that may take hours. It has no deadline, and ends at Ctrl-C.
@@ -73,7 +73,7 @@ func (s *Session) UntilInterrupted() (context.Context, context.CancelFunc) {
 
 // Within makes a request that is part of such work, and limits it to --timeout.
 func Within[T any](ctx context.Context, s *Session, request func(context.Context) (T, error)) (T, error) {
-	ctx, cancel := context.WithTimeout(ctx, s.Connection.Timeout)
+	ctx, cancel := s.Connection.WithTimeout(ctx)
 	defer cancel()
 	return request(ctx)
 }

@@ -5,7 +5,6 @@ import (
 	"context"
 	"errors"
 	"math"
-	"time"
 
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
@@ -16,26 +15,23 @@ import (
 
 // Transport sends the requests of gregor/internal/admin with a Kafka client.
 type Transport struct {
-	Client  *kgo.Client
-	Timeout time.Duration // of each request; 0 for none
+	Client *kgo.Client
 
-	connection *connect.Options // may be nil
+	connection *connect.Options // limits each request, unless it is nil
 }
 
 // Transport returns the Transport with the session's client and --timeout.
-func (s *Session) Transport() Transport {
-	return Transport{s.Client, s.Connection.Timeout, &s.Connection}
-}
+func (s *Session) Transport() Transport { return Transport{s.Client, &s.Connection} }
 
 // Request lets the client find the broker where it can, so that it follows a change of leader or coordinator.
 func (t Transport) Request(ctx context.Context, to changes.Target, req kmsg.Request) (kmsg.Response, error) {
-	if t.Timeout > 0 {
+	if t.connection != nil {
 		var cancel context.CancelFunc
-		ctx, cancel = context.WithTimeout(ctx, t.Timeout)
+		ctx, cancel = t.connection.WithTimeout(ctx)
 		defer cancel()
 		// The broker must give up first, because only its response names the partitions that failed.
 		if limited, ok := req.(kmsg.SetTimeoutRequest); ok {
-			limited.SetTimeout(int32(min(t.Timeout.Milliseconds()*3/4, math.MaxInt32)))
+			limited.SetTimeout(int32(min(t.connection.Timeout.Milliseconds()*3/4, math.MaxInt32)))
 		}
 	}
 	var receiver kmsg.Requestor = t.Client

@@ -14,9 +14,14 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"gregor/cmd/gregor/internal/client/connect/clientconfig"
+	"gregor/cmd/gregor/internal/term/usage"
 )
 
-const defaultServer = "127.0.0.1:9092"
+const (
+	defaultServer = "127.0.0.1:9092"
+	// minRetryTime is the library's default, on which its own requests for a consumer or a producer rely.
+	minRetryTime = 45 * time.Second
+)
 
 // Options are the flags that say how to reach a cluster.
 type Options struct {
@@ -39,6 +44,8 @@ type Options struct {
 
 	dials      dialLog
 	unanswered unanswered
+	throttles  throttleLog
+	lost       lostResponses
 }
 
 // Target is the cluster that flags, variables and profiles select.
@@ -85,7 +92,7 @@ func (o *Options) AddFlags(c *cobra.Command) {
 		return nil
 	})
 	_ = c.RegisterFlagCompletionFunc("profile", o.CompleteProfiles) // fails only for a flag that does not exist
-	f.DurationVar(&o.Timeout, "timeout", 10*time.Second, "how long to wait for a response")
+	usage.DurationVar(f, &o.Timeout, "timeout", 10*time.Second, "how long to wait for a response")
 	remember(f, "command-config", "profile")
 }
 
@@ -95,7 +102,7 @@ func (o *Options) Client(ctx context.Context, extra ...kgo.Opt) (*kgo.Client, er
 	if err != nil {
 		return nil, err
 	}
-	ctx, cancel := context.WithTimeout(ctx, o.Timeout)
+	ctx, cancel := o.WithTimeout(ctx)
 	defer cancel()
 	if err := o.target.Config.FetchToken(ctx); err != nil {
 		return nil, fmt.Errorf("%v; check sasl.oauthbearer.token.endpoint.url and the client's credentials", err)
@@ -124,7 +131,9 @@ func (o *Options) clientOptions() ([]kgo.Opt, error) {
 		kgo.SeedBrokers(target.Servers...),
 		kgo.ClientID(cmp.Or(target.Config.ClientID, o.ClientID, "gregor-cli")),
 		kgo.DialTimeout(dialTimeout),
-		kgo.WithHooks(&o.dials, &o.unanswered),
+		RequestTimeout(o.Timeout),
+		kgo.RetryTimeout(max(o.Timeout, minRetryTime)),
+		kgo.WithHooks(&o.dials, &o.unanswered, &o.throttles, &o.lost),
 		kgo.DisableClientMetrics(),
 		// The library's default is snappy, which many consumers cannot decode. A command's own option overrides this.
 		// The list is empty, because each new client writes to it, and several are made from these options at once.
@@ -138,6 +147,11 @@ func (o *Options) clientOptions() ([]kgo.Opt, error) {
 		opts = append(opts, kgo.SASL(login), kgo.WithHooks(login))
 	}
 	return opts, nil
+}
+
+// RequestTimeout returns the option with which a client waits so long for a response, within the library's bounds.
+func RequestTimeout(timeout time.Duration) kgo.Opt {
+	return kgo.RequestTimeoutOverhead(min(max(timeout, time.Second), 15*time.Minute))
 }
 
 // Target reads the client file, but does not connect.

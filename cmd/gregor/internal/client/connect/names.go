@@ -16,6 +16,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 
 	"gregor/cmd/gregor/internal/term/usage"
+	changes "gregor/internal/admin"
 	"gregor/internal/problem/advice"
 )
 
@@ -31,13 +32,22 @@ func Topic(ctx context.Context, admin *kadm.Client, name string) (kadm.TopicDeta
 	topics, err := admin.ListTopicsWithInternal(ctx, name)
 	err = cmp.Or(err, topics.Error())
 	if errors.Is(err, kerr.UnknownTopicOrPartition) {
-		hint := advice.Textf(" (%s shows the topics)", advice.Command("topic list"))
-		return kadm.TopicDetail{}, &unknownTopicError{name, usage.SuggestOr(name, topicNames(ctx, admin), hint)}
+		return kadm.TopicDetail{}, &unknownTopicError{name, topicHint(name, topicNames(ctx, admin))}
 	}
 	if err != nil {
 		return kadm.TopicDetail{}, TopicError(name, err)
 	}
 	return topics[name], nil
+}
+
+// topicHint continues the error for a topic that does not exist. A command that wants a topic does not take a partition
+// in its place: a script that trims the deleted topic tenant-3 must not trim a part of the topic tenant.
+func topicHint(name string, topics []string) advice.Text {
+	if topic, number, ok := changes.CutPartition(name, topics); ok {
+		return advice.Textf("; if you mean partition %s of the topic %s, give the topic's name alone, "+
+			"and --partition %s if the command has that flag", number, topic, number)
+	}
+	return usage.SuggestOr(name, topics, advice.Textf(" (%s shows the topics)", advice.Command("topic list")))
 }
 
 // TopicError words the error of a request for a topic's metadata.

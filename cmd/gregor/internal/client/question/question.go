@@ -7,7 +7,6 @@ import (
 	"errors"
 	"fmt"
 	"strings"
-	"time"
 
 	"github.com/spf13/cobra"
 	"github.com/twmb/franz-go/pkg/kerr"
@@ -32,7 +31,7 @@ func IsUnknown(err error) bool {
 // Run is like s.Run, and connects with a client that can ask questions.
 func Run(s *admin.Session, run func(ctx context.Context, args []string) error) func(*cobra.Command, []string) error {
 	return func(c *cobra.Command, args []string) error {
-		s.ClientOptions = ClientOptionsWithin(s.Connection.Timeout)
+		s.ClientOptions = ClientOptions()
 		return s.Run(run)(c, args)
 	}
 }
@@ -45,12 +44,6 @@ func ClientOptions() []kgo.Opt {
 		kgo.MaxVersions(versions),
 		kgo.SoftwareNameAndVersion(protocol.SoftwareName, "cli"), // brokers hide the request from other software
 	}
-}
-
-// ClientOptionsWithin is ClientOptions for a client that waits so long for an answer.
-func ClientOptionsWithin(timeout time.Duration) []kgo.Opt {
-	// The request has no timeout of its own for the library to add. These are the bounds that it accepts.
-	return append(ClientOptions(), kgo.RequestTimeoutOverhead(min(max(timeout, time.Second), 15*time.Minute)))
 }
 
 // Ask puts a question to one broker, and decodes the answer into answer. It also returns the answer as the

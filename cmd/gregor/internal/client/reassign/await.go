@@ -138,7 +138,7 @@ func (w *watcher) closeBar() {
 // verify checks that the moves have ended by finishing, not by a cancellation. Brokers learn of the result a moment
 // after the controller, so it tries until --timeout.
 func verify(ctx context.Context, s *admin.Session, moves []placement.Move) error {
-	ctx, cancel := context.WithTimeout(ctx, s.Connection.Timeout)
+	ctx, cancel := s.Connection.WithTimeout(ctx)
 	defer cancel()
 	var mismatch error
 	err := poll(ctx, func() (bool, error) {

@@ -97,7 +97,7 @@ func (d DirDrain) move(ctx context.Context, plan *DirPlan) error {
 // verify checks that each replica of the broker is in another directory, because a broker does not list the logs that
 // it cannot open.
 func (d DirDrain) verify(ctx context.Context) error {
-	ctx, cancel := context.WithTimeout(ctx, d.Connection.Timeout)
+	ctx, cancel := d.Connection.WithTimeout(ctx)
 	defer cancel()
 	c, err := topology.Load(ctx, d.Session)
 	if err != nil {

@@ -120,7 +120,7 @@ func (d *DirMoves) Finish(ctx context.Context) (removed bool, err error) {
 }
 
 func (d *DirMoves) isThrottled(ctx context.Context, broker int32) (bool, error) {
-	ctx, cancel := context.WithTimeout(ctx, d.session.Connection.Timeout)
+	ctx, cancel := d.session.Connection.WithTimeout(ctx)
 	defer cancel()
 	described, err := kadm.NewClient(d.session.Client).DescribeBrokerConfigs(ctx, broker)
 	if err != nil || len(described) == 0 {

@@ -57,7 +57,7 @@ func electOnce(
 	for _, id := range partitions {
 		set.Add(id.Topic, id.Partition)
 	}
-	request, cancel := context.WithTimeout(ctx, s.Connection.Timeout)
+	request, cancel := s.Connection.WithTimeout(ctx)
 	defer cancel()
 	results, err := s.Admin.ElectLeaders(request, how, set)
 	switch {

@@ -57,7 +57,7 @@ func Unthrottle(ctx context.Context, s *admin.Session) (removed bool, err error)
 }
 
 func runningBrokers(ctx context.Context, s *admin.Session) ([]int32, error) {
-	ctx, cancel := context.WithTimeout(ctx, s.Connection.Timeout)
+	ctx, cancel := s.Connection.WithTimeout(ctx)
 	defer cancel()
 	c, err := topology.Load(ctx, s)
 	if err != nil {

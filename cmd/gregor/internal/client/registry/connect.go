@@ -70,7 +70,7 @@ func (o *Options) Connect(ctx context.Context, cluster *connect.Options) (*Conne
 		client := schemaclient.Over(withRetries(remote.send, cluster.Timeout))
 		return &Connection{client, remote.String(), remote.client.CloseIdleConnections}, nil
 	}
-	client, err := cluster.Client(ctx, question.ClientOptionsWithin(cluster.Timeout)...)
+	client, err := cluster.Client(ctx, question.ClientOptions()...)
 	if err != nil {
 		return nil, err
 	}

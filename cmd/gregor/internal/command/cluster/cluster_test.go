@@ -178,7 +178,7 @@ func TestWaitAgain(t *testing.T) {
 	f := interruptMoves(t)
 	f.with(func() {
 		f.onList = func() {
-			if strings.Contains(f.throttles(), "rate=2000") {
+			if strings.Contains(f.throttles(), "rate=2048") {
 				f.finishMoves()
 			}
 		}

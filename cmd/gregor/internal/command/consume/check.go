@@ -27,7 +27,7 @@ func (r *Reader) check(ctx context.Context, idle bool) error {
 	if r.finished() || !findEnds && time.Since(r.checkedAt) < checkInterval {
 		return nil
 	}
-	limited, cancel := context.WithTimeout(ctx, r.cluster.Timeout)
+	limited, cancel := r.cluster.WithTimeout(ctx)
 	defer cancel()
 	var first error // says more than the timeout that follows it
 	for {

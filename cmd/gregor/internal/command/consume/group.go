@@ -71,7 +71,7 @@ func (r *Reader) resume(ctx context.Context, offsets groupOffsets) (groupOffsets
 
 // leaveGroup commits for the last time, and lets the other members take over without waiting for a timeout.
 func (r *Reader) leaveGroup(ctx context.Context) error {
-	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), r.cluster.Timeout)
+	ctx, cancel := r.cluster.WithTimeout(context.WithoutCancel(ctx))
 	defer cancel()
 	err := r.commit(ctx, r.client)
 	r.cursors.forget(func(partitionID) bool { return true })

@@ -94,7 +94,7 @@ func NewReader(ctx context.Context, cluster *connect.Options, s Selection, warni
 }
 
 func (r *Reader) resolve(ctx context.Context) error {
-	ctx, cancel := context.WithTimeout(ctx, r.cluster.Timeout)
+	ctx, cancel := r.cluster.WithTimeout(ctx)
 	defer cancel()
 	bounds, err := r.listBounds(ctx)
 	for isLeaderChange(err) {

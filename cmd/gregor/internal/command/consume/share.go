@@ -107,7 +107,7 @@ func (r *Reader) deliverShared(ctx context.Context, records []*kgo.Record, write
 	r.client.MarkAcks(r.Ack.status(), records...)
 
 	// This goes on after an interrupt, because the records have been printed.
-	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), r.cluster.Timeout)
+	ctx, cancel := r.cluster.WithTimeout(context.WithoutCancel(ctx))
 	defer cancel()
 	const again = "share group %q may deliver some records again, because they were not acknowledged: %w"
 	if err := r.client.FlushAcks(ctx); err != nil {
@@ -121,7 +121,7 @@ func (r *Reader) deliverShared(ctx context.Context, records []*kgo.Record, write
 
 // leaveShareGroup hands back the records that were not printed without waiting for their locks to expire.
 func (r *Reader) leaveShareGroup(ctx context.Context) {
-	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), r.cluster.Timeout)
+	ctx, cancel := r.cluster.WithTimeout(context.WithoutCancel(ctx))
 	defer cancel()
 	_ = r.client.LeaveGroupContext(ctx) // if this fails, the session expires
 }

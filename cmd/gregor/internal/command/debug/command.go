@@ -11,6 +11,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"gregor/cmd/gregor/internal/client/admin"
+	"gregor/cmd/gregor/internal/client/connect"
 	"gregor/cmd/gregor/internal/client/question"
 	"gregor/cmd/gregor/internal/term/terminal"
 	"gregor/cmd/gregor/internal/term/usage"
@@ -38,12 +39,12 @@ writes the rest.`,
   gregor cluster debug bundle slow-produce.zip --cpu 30s`,
 		Args: usage.Args,
 	}
-	cpu := c.Flags().Duration("cpu", 5*time.Second, "how long to sample the CPU; 0 leaves that profile out")
+	cpu := usage.Duration(c.Flags(), "cpu", 5*time.Second, "how long to sample the CPU; 0 leaves that profile out")
 	c.PreRunE = func(*cobra.Command, []string) error {
 		if *cpu < 0 || *cpu > protocol.MaxProfileTime {
 			return fmt.Errorf("--cpu %v must be from 0 to %v", *cpu, protocol.MaxProfileTime)
 		}
-		s.ClientOptions = question.ClientOptionsWithin(s.Connection.Timeout + *cpu)
+		s.ClientOptions = append(question.ClientOptions(), connect.RequestTimeout(s.Connection.Timeout+*cpu))
 		return nil
 	}
 	c.RunE = s.Run(func(_ context.Context, args []string) error {

@@ -16,7 +16,7 @@ import (
 	"gregor/cmd/gregor/internal/term/recordio"
 	"gregor/cmd/gregor/internal/term/terminal"
 	"gregor/cmd/gregor/internal/term/usage"
-	changes "gregor/internal/admin"
+	"gregor/internal/limits/units"
 	"gregor/internal/protocol"
 	"gregor/internal/sockerr"
 )
@@ -135,9 +135,9 @@ func (o *options) start(f *pflag.FlagSet) (time.Time, error) {
 	if !f.Changed(flag) || text == "start" {
 		return time.Time{}, nil
 	}
-	t, ok := changes.ParseTime(text, time.Now())
+	t, ok := units.ParseMoment(text, time.Now())
 	if !ok {
-		return t, fmt.Errorf("--%s %q must be an age (10m, 7d) or a time (2026-01-31T08:00)", flag, text)
+		return t, fmt.Errorf("--%s %q must be %s", flag, text, units.MomentForms)
 	}
 	return t, nil
 }

@@ -6,6 +6,7 @@ import (
 	"fmt"
 
 	"github.com/spf13/cobra"
+	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"gregor/cmd/gregor/internal/client/admin"
 	"gregor/cmd/gregor/internal/client/connect"
@@ -179,7 +180,7 @@ func deleteGroups(ctx context.Context, s *admin.Session, names []string) error {
 			responses, err := s.Admin.DeleteGroups(ctx, names...)
 			errs := []error{err}
 			for _, r := range responses.Sorted() {
-				if r.Err != nil {
+				if s.Connection.Outcome(kmsg.DeleteGroups, r.Err) != nil {
 					errs = append(errs, fmt.Errorf("group %q: %w", r.Group, admin.BrokerError(r.Err, r.ErrMessage)))
 				}
 			}

@@ -69,6 +69,9 @@ func (o *reset) run(ctx context.Context, args []string) error {
 	if err != nil {
 		return err
 	}
+	if o.Topics, err = changes.ResolveSelectors(ctx, o.Transport(), o.Topics); err != nil {
+		return err
+	}
 	partitions, err := o.Select(ctx, o.Selection(g))
 	if err != nil {
 		return err

@@ -85,7 +85,7 @@ func check(ctx context.Context, connection *connect.Options, c criteria) (report
 		return report{}, err
 	}
 	defer client.Close()
-	ctx, cancel := context.WithTimeout(ctx, connection.Timeout)
+	ctx, cancel := connection.WithTimeout(ctx)
 	defer cancel()
 	var r report
 	for _, seed := range client.SeedBrokers() {

@@ -48,7 +48,7 @@ rejoin, and /health/replicated passes on each. A rolling restart waits for this.
 		ValidArgsFunction: cobra.NoFileCompletions,
 	}
 	s := admin.NewSession(c, streams)
-	wait := c.Flags().Duration("wait", 0, "keep trying for this long")
+	wait := usage.Duration(c.Flags(), "wait", 0, "keep trying for this long")
 	c.Flags().Lookup("wait").NoOptDefVal = defaultWait.String()
 	var failing criteria
 	c.Flags().BoolVar(&failing.strict, "strict", false,

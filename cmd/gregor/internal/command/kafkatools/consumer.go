@@ -136,7 +136,7 @@ func (c *call) resetOffset(ctx context.Context, client *kgo.Client, s *consumpti
 	if !ok || len(s.Topics) != 1 {
 		return nil
 	}
-	ctx, cancel := context.WithTimeout(ctx, c.Connection.Timeout)
+	ctx, cancel := c.Connection.WithTimeout(ctx)
 	defer cancel()
 	cluster := admin.Transport{Client: client}
 	partitions, err := changes.Select(ctx, cluster, changes.Selection{s.Topics[0]: s.Partitions})

@@ -17,6 +17,7 @@ import (
 	"gregor/cmd/gregor/internal/command/group"
 	"gregor/cmd/gregor/internal/term/terminal"
 	changes "gregor/internal/admin"
+	"gregor/internal/limits/units"
 )
 
 // resetStep is one run of gregor group reset. Without topics, it moves all in which the group has offsets.
@@ -137,7 +138,7 @@ func (c *call) resetPosition() (string, error) {
 		n, err := c.number(name, 64)
 		return fmt.Sprint("--to=", max(n, 0)), err
 	case "to-datetime": // Kafka takes a time without a zone for UTC
-		if t, ok := changes.ParseTime(value, time.Now().UTC()); ok {
+		if t, ok := units.ParseMoment(value, time.Now().UTC()); ok {
 			return "--to=" + t.Format(time.RFC3339Nano), nil
 		}
 		return "", fmt.Errorf("--to-datetime %q must be a time such as 2026-01-31T08:00:00.000", value)

@@ -11,6 +11,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 
 	"gregor/cmd/gregor/internal/client/admin"
+	"gregor/cmd/gregor/internal/client/connect"
 	"gregor/cmd/gregor/internal/client/question"
 	"gregor/cmd/gregor/internal/term/terminal"
 	"gregor/cmd/gregor/internal/term/usage"
@@ -73,7 +74,7 @@ func (s *session) runPlan(run func(context.Context) error) func(*cobra.Command, 
 		if c.Flags().Changed("timeout") {
 			timeout = s.Connection.Timeout
 		}
-		s.ClientOptions = question.ClientOptionsWithin(timeout)
+		s.ClientOptions = append(question.ClientOptions(), connect.RequestTimeout(timeout))
 		return s.Run(func(ctx context.Context, _ []string) error {
 			s.Connection.Timeout = timeout
 			return run(context.WithoutCancel(ctx))
@@ -82,14 +83,22 @@ func (s *session) runPlan(run func(context.Context) error) func(*cobra.Command, 
 }
 
 // ask puts one question to the cluster, within --timeout.
-func ask[Answer any](ctx context.Context, s *session, name string, parameters any) (Answer, error) {
-	return admin.Within(ctx, s.Session, func(ctx context.Context) (answer Answer, err error) {
-		_, err = question.Ask(ctx, s.Session, protocol.Question[any, Answer](name), parameters, &answer)
+func ask[Answer any](ctx context.Context, s *session, name string, parameters any) (answer Answer, err error) {
+	send := func(ctx context.Context) error {
+		ctx, cancel := s.Connection.WithTimeout(ctx)
+		defer cancel()
+		_, err := question.Ask(ctx, s.Session, protocol.Question[any, Answer](name), parameters, &answer)
 		if errors.Is(err, question.ErrNotGregor) {
 			err = fmt.Errorf("%w; -b must name the gregor that holds the copy, not the source", err)
 		}
-		return answer, err
-	})
+		return err
+	}
+	if name == mirrorapi.Status {
+		err = send(ctx)
+	} else {
+		err = s.Connection.Change(ctx, send)
+	}
+	return answer, err
 }
 
 // selectedLink returns the status of the one link that the user means, with the selected topics.

@@ -4,7 +4,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"math"
 	"net"
 	"regexp"
 	"slices"
@@ -19,6 +18,7 @@ import (
 	"gregor/cmd/gregor/internal/term/usage"
 	"gregor/internal/admin/consequence"
 	"gregor/internal/admin/inventory"
+	"gregor/internal/limits/units"
 	"gregor/internal/problem/advice"
 	"gregor/internal/protocol/mirrorapi"
 )
@@ -60,11 +60,9 @@ func (s *session) linkCommand(name, done string, c *cobra.Command) *cobra.Comman
 	f.Func("exclude", "leave out the topics that match this `PATTERN`", addPattern(&request.Exclude))
 	f.Func("groups", "copy the offsets of the groups that match this `PATTERN`", addPattern(&request.Groups))
 	f.Func("rate", "the `BYTES` that each broker may copy in a second; 0 is no limit", func(text string) error {
-		rate, err := humanize.ParseBytes(strings.TrimSuffix(text, "/s"))
-		if request.Rate = new(int64(rate)); err != nil || rate > math.MaxInt64 {
-			return errors.New("must be a size such as 50MiB")
-		}
-		return nil
+		rate, err := units.ParseRate(text)
+		request.Rate = &rate
+		return err
 	})
 	acls := f.Bool("acls", false, "copy the ACLs of topics, groups and transactional ids")
 	credentials := f.Bool("credentials", false, "copy the users of a gregor, with their credentials")

@@ -12,6 +12,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"gregor/cmd/gregor/internal/term/terminal"
+	"gregor/cmd/gregor/internal/term/usage"
 	"gregor/internal/problem/advice"
 	"gregor/internal/protocol/mirrorapi"
 )
@@ -28,7 +29,7 @@ code is 1 if a topic has failed. It needs DESCRIBE on the cluster.`,
   gregor mirror status --wait 2h`,
 	}
 	partitions := c.Flags().Bool("partitions", false, "show each partition")
-	wait := c.Flags().Duration("wait", 0, "first wait at most this long for the copy to catch up")
+	wait := usage.Duration(c.Flags(), "wait", 0, "first wait at most this long for the copy to catch up")
 	return s.onTopics(c, func(ctx context.Context) error {
 		request := mirrorapi.StatusRequest{Selection: s.selection, Partitions: *partitions}
 		var waitErr error

@@ -14,6 +14,7 @@ import (
 
 	"gregor/cmd/gregor/internal/client/admin"
 	"gregor/cmd/gregor/internal/term/terminal"
+	"gregor/cmd/gregor/internal/term/usage"
 	"gregor/internal/admin/consequence"
 	"gregor/internal/admin/inventory"
 	"gregor/internal/problem/advice"
@@ -52,7 +53,7 @@ It also waits for groups that still work through records at the source, unless
 you add --keep-offsets.`,
 		Example: "  gregor mirror promote\n  gregor mirror promote orders payments --wait 10m --yes",
 	})
-	c.Flags().DurationVar(&o.quiet, "quiet-period", 5*time.Second, "how long the source's end must stand still")
+	usage.DurationVar(c.Flags(), &o.quiet, "quiet-period", 5*time.Second, "how long the source's end must stand still")
 	c.Flags().BoolVar(&o.keepOffsets, "keep-offsets", false, "accept groups whose offsets differ from the source's")
 	return c
 }
@@ -71,7 +72,7 @@ stops the whole link.`,
 }
 
 func (o *stopping) command(c *cobra.Command) *cobra.Command {
-	c.Flags().DurationVar(&o.wait, "wait", 5*time.Minute, "how long to wait at most")
+	usage.DurationVar(c.Flags(), &o.wait, "wait", 5*time.Minute, "how long to wait at most")
 	c.Flags().BoolFunc("reopen", "give back rights and users lately lost at the source", func(text string) error {
 		reopen, err := strconv.ParseBool(text)
 		o.reopen = &reopen

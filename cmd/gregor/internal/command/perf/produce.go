@@ -52,7 +52,7 @@ Ctrl-C ends the run and prints the result.`,
 			switch {
 			case l.records < 1:
 				return fmt.Errorf("--count %d must be 1 or more", l.records)
-			case l.size < 0 || l.size > maxRecordSize:
+			case l.size > maxRecordSize:
 				return fmt.Errorf("--size %d must be between 0 and %d bytes", l.size, maxRecordSize)
 			case l.rate < 0:
 				return fmt.Errorf("--rate %d must be positive; omit it for full speed", l.rate)
@@ -67,9 +67,9 @@ Ctrl-C ends the run and prints the result.`,
 	}
 	l.settings.AddFlags(c)
 	c.Flags().Int64VarP(&l.records, "count", "c", 100_000, "number of records")
-	c.Flags().Int64Var(&l.size, "size", 1000, "size of each value in `bytes`")
+	usage.SizeVar(c.Flags(), &l.size, "size", 1000, "size of each value in `bytes`")
 	c.Flags().Int64Var(&l.rate, "rate", 0, "records per second (default: full speed)")
-	c.Flags().DurationVar(&l.settings.Linger, "linger", l.settings.Linger, "how long a batch waits for more records")
+	usage.DurationVar(c.Flags(), &l.settings.Linger, "linger", l.settings.Linger, "how long a batch waits for more records")
 	return c
 }
 

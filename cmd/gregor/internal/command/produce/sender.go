@@ -178,7 +178,8 @@ func (s *Sender) nextChunk() {
 }
 
 // watch fails the Sender if records wait for --timeout without any acknowledgement. kgo's own delivery timeout does
-// not apply to records in flight. Counting ticks leaves out the time for which the process was suspended.
+// not apply to records in flight. Counting ticks leaves out the time for which the process was suspended, and
+// the count begins when a throttle has ended.
 func (s *Sender) watch(cluster *connect.Options) {
 	ticker := time.NewTicker(retryInterval)
 	defer ticker.Stop()
@@ -192,6 +193,9 @@ func (s *Sender) watch(cluster *connect.Options) {
 		if now := s.acknowledged.Load(); now != before || s.client.BufferedProduceRecords() == 0 {
 			before, stalled = now, 0
 			s.responses.Store(0)
+		}
+		if cluster.IsThrottled() {
+			stalled = 0
 		}
 	}
 	cause := cluster.Explain(context.DeadlineExceeded)

@@ -44,7 +44,7 @@ func (t topicInfo) hasExpired(timestamp, now time.Time) bool {
 func describeTopic(ctx context.Context, cluster *connect.Options, client *kgo.Client, topic string) (topicInfo, error) {
 	info := topicInfo{batchBytes: defaultBatchBytes}
 	var err error
-	ctx, cancel := context.WithTimeout(ctx, cluster.Timeout)
+	ctx, cancel := cluster.WithTimeout(ctx)
 	defer cancel()
 	if info.partitions, err = awaitTopic(ctx, client, topic, cluster.Timeout/2); err != nil {
 		return info, cluster.Explain(err)

@@ -69,9 +69,9 @@ group already has it changes only those that a flag names.`,
 	f.StringArrayVarP(&o.topicSettings, "config", "c", nil, "a setting of the jobs' topic as `KEY=VALUE`; can be repeated")
 	f.StringVar(&o.deadLetterTopic, "dead-letter-topic", "", "the `TOPIC` for dead letters (default dlq.TOPIC)")
 	f.IntVar(&o.deliveries, "deliveries", 0, "give a job up after `N` deliveries")
-	f.DurationVar(&o.lock, "lock", 0, "how long a worker may hold a job")
-	f.DurationVar(&o.backoff, "backoff", 0, "how long a released job waits (gregor only)")
-	f.DurationVar(&o.maxBackoff, "max-backoff", 0, "double the wait with each delivery, up to this (gregor only)")
+	usage.DurationVar(f, &o.lock, "lock", 0, "how long a worker may hold a job")
+	usage.DurationVar(f, &o.backoff, "backoff", 0, "how long a released job waits (gregor only)")
+	usage.DurationVar(f, &o.maxBackoff, "max-backoff", 0, "double the wait with each delivery, up to this (gregor only)")
 	s.AddDryRunFlag(c)
 	o.flags = f
 	return c

@@ -126,7 +126,7 @@ func (d *deletion) remove(ctx context.Context, r *removal, p part) error {
 		return nil
 	}
 	response, err := d.Admin.DeleteTopic(ctx, p.Name)
-	if err != nil {
+	if d.Connection.Outcome(kmsg.DeleteTopics, err) != nil {
 		return admin.BrokerError(err, response.ErrMessage)
 	}
 	d.AwaitDeletion(ctx, p.Name)

@@ -121,7 +121,7 @@ func (r *repairer) askBrokers(ctx context.Context, l *listing) error {
 func ask[In, Out any](
 	ctx context.Context, s *admin.Session, broker int32, q protocol.Question[In, Out], in In, out *Out,
 ) error {
-	ctx, cancel := context.WithTimeout(ctx, s.Connection.Timeout)
+	ctx, cancel := s.Connection.WithTimeout(ctx)
 	defer cancel()
 	return question.AskBroker(ctx, s.Client.Broker(int(broker)), q, in, out)
 }

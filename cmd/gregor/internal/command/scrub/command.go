@@ -6,11 +6,9 @@ import (
 	"errors"
 	"fmt"
 	"maps"
-	"math"
 	"slices"
 	"sync"
 
-	"github.com/dustin/go-humanize"
 	"github.com/spf13/cobra"
 
 	"gregor/cmd/gregor/internal/client/admin"
@@ -18,6 +16,7 @@ import (
 	"gregor/cmd/gregor/internal/client/question"
 	"gregor/cmd/gregor/internal/term/terminal"
 	"gregor/cmd/gregor/internal/term/usage"
+	"gregor/internal/limits/units"
 	"gregor/internal/problem/advice"
 	"gregor/internal/protocol"
 )
@@ -72,11 +71,11 @@ func (o *scrubbing) checkFlags(hasTopic bool) error {
 			advice.Command("cluster scrub", "orders", "--partition", 2))
 	}
 	if o.rate != "" {
-		rate, err := humanize.ParseBytes(o.rate)
-		if err != nil || rate == 0 || rate > math.MaxInt64 {
+		rate, err := units.ParseRate(o.rate)
+		if err != nil || rate == 0 {
 			return fmt.Errorf("--rate %q is not a size above 0; use one such as 50MiB", o.rate)
 		}
-		o.what.BytesPerSecond = int64(rate)
+		o.what.BytesPerSecond = rate
 	}
 	return nil
 }

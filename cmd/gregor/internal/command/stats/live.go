@@ -53,7 +53,7 @@ segment.`,
 		Args:              usage.Args,
 		ValidArgsFunction: s.Connection.CompleteTopics,
 	}
-	interval := c.Flags().Duration("interval", 2*time.Second, "time between reports")
+	interval := usage.Duration(c.Flags(), "interval", 2*time.Second, "time between reports")
 	count := c.Flags().UintP("count", "n", 0, "stop after `N` reports")
 	c.RunE = s.Run(func(_ context.Context, names []string) error {
 		if *interval < minInterval {

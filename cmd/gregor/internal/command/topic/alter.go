@@ -8,6 +8,7 @@ import (
 
 	"github.com/spf13/cobra"
 	"github.com/twmb/franz-go/pkg/kadm"
+	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"gregor/cmd/gregor/internal/client/admin"
 	"gregor/cmd/gregor/internal/client/connect"
@@ -86,7 +87,7 @@ func (o *alteration) run(ctx context.Context, topic kadm.TopicDetail, resize boo
 				return err
 			}
 			err := resizeError(o.Admin.UpdatePartitions(ctx, newCount, name))
-			if err == nil {
+			if err = o.Connection.Outcome(kmsg.CreatePartitions, err); err == nil {
 				o.AwaitTopics(ctx, newCount, name)
 			} else if len(values) > 0 {
 				return fmt.Errorf("the settings were changed, but not the partitions: %w", err)

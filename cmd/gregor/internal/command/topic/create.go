@@ -11,6 +11,7 @@ import (
 	"github.com/spf13/cobra"
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kerr"
+	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"gregor/cmd/gregor/internal/client/admin"
 	"gregor/cmd/gregor/internal/command/configs"
@@ -95,8 +96,12 @@ func (o *creation) change(plan []newTopic, names []string, settings map[string]*
 			}
 		},
 		Apply: func(ctx context.Context) error {
-			_, err := o.accepted(o.Admin.CreateTopics(ctx, o.partitions, o.replicas, settings, admin.Unique(names)...))
-			if err == nil {
+			responses, err := o.Admin.CreateTopics(ctx, o.partitions, o.replicas, settings, admin.Unique(names)...)
+			for name, r := range responses {
+				r.Err = o.Connection.Outcome(kmsg.CreateTopics, r.Err)
+				responses[name] = r
+			}
+			if _, err = o.accepted(responses, err); err == nil {
 				o.AwaitTopics(ctx, 1, admin.Unique(names)...)
 			}
 			return err

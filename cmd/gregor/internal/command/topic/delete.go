@@ -8,6 +8,7 @@ import (
 
 	"github.com/spf13/cobra"
 	"github.com/twmb/franz-go/pkg/kerr"
+	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"gregor/cmd/gregor/internal/client/admin"
 	"gregor/cmd/gregor/internal/client/inventory"
@@ -71,6 +72,7 @@ func deleteCommand(s *admin.Session) *cobra.Command {
 				responses, err := s.Admin.DeleteTopics(ctx, names...)
 				errs := []error{err}
 				for _, r := range responses.Sorted() {
+					r.Err = s.Connection.Outcome(kmsg.DeleteTopics, r.Err)
 					errs = append(errs, topicError(r.Topic, r.Err, r.ErrMessage))
 					if r.Err == nil {
 						kept.Report(s, r.Topic)

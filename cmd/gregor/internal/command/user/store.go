@@ -9,6 +9,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kerr"
+	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"gregor/broker"
 	"gregor/cmd/gregor/internal/client/admin"
@@ -64,7 +65,16 @@ func (c cluster) set(ctx context.Context, name, password string, wanted, had []s
 }
 
 func (c cluster) delete(ctx context.Context, users []account) error {
-	return c.alter(ctx, nil, users...)
+	err := c.alter(ctx, nil, users...)
+	if err == nil || c.session.Connection.Outcome(kmsg.AlterUserSCRAMCredentials, err) != nil {
+		return err
+	}
+	// The lost response may have been for only some of the credentials.
+	left, listErr := c.list(ctx)
+	if listErr != nil || slices.ContainsFunc(users, func(a account) bool { return left[a.Name] != nil }) {
+		return err
+	}
+	return nil
 }
 
 func (c cluster) alter(ctx context.Context, set []changes.Password, remove ...account) error {

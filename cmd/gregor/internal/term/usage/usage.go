@@ -113,8 +113,6 @@ func valueProblem(err *pflag.InvalidValueError) string {
 	case errors.Is(err, strconv.ErrRange), isNumber && strings.HasPrefix(kind, "int"),
 		isNumber && strings.HasPrefix(kind, "uint") && number.Sign() > 0:
 		return "is out of range"
-	case kind == "duration":
-		return "must be a duration with a unit, such as 500ms, 30s or 5m"
 	case kind == "bool":
 		return "must be true or false"
 	case strings.HasPrefix(kind, "int"):

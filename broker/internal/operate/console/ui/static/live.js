@@ -25,11 +25,14 @@ function localize(element) {
  * @param {HTMLInputElement} input
  */
 function addZone(input) {
-  const [, date, clock = "00:00"] = input.value.trim().match(/^(\d{4}-\d\d-\d\d)(?:[ T](\d\d:[\d:.]+))?$/) ?? [];
-  const east = -new Date(`${date}T${clock}`).getTimezoneOffset();
-  if (!east) return;
+  const [, date, hour, rest] = input.value.trim().match(/^(\d{4}-\d\d-\d\d)?(?:[ T]*(\d\d?)(:[\d:.]+))?$/) ?? [];
+  if (!date && !hour) return;
   const two = (/** @type {number} */ n) => String(Math.floor(n)).padStart(2, "0");
-  input.value = `${date}T${clock}${east > 0 ? "+" : "-"}${two(Math.abs(east) / 60)}:${two(Math.abs(east) % 60)}`;
+  const clock = hour ? two(Number(hour)) + rest : "00:00";
+  const text = date ? `${date}T${clock}` : clock;
+  const east = -(date ? new Date(text) : new Date()).getTimezoneOffset();
+  if (!east) return;
+  input.value = `${text}${east > 0 ? "+" : "-"}${two(Math.abs(east) / 60)}:${two(Math.abs(east) % 60)}`;
 }
 
 /**

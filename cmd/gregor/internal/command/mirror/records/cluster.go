@@ -81,7 +81,7 @@ func (c *Cluster) Close() { c.client.Close() }
 
 // Do repeats a request within --timeout while its error may pass. The error names the action and the cluster.
 func (c *Cluster) Do(ctx context.Context, action string, request func(context.Context) error) error {
-	ctx, cancel := context.WithTimeout(ctx, c.options.Timeout)
+	ctx, cancel := c.options.WithTimeout(ctx)
 	defer cancel()
 	for {
 		err := request(ctx)

@@ -1,0 +1,60 @@
+package command_test
+
+import (
+	"slices"
+	"strings"
+	"testing"
+
+	"github.com/twmb/franz-go/pkg/kadm"
+	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"gregor/cmd/gregor/internal/clitest"
+	"gregor/cmd/gregor/internal/clitest/embedtest"
+	"gregor/cmd/gregor/internal/command/group"
+	"gregor/cmd/gregor/internal/command/produce"
+	"gregor/cmd/gregor/internal/command/topic"
+)
+
+func TestChangeWhoseResponseIsLostSucceeds(t *testing.T) {
+	b := embedtest.StartBroker(t)
+	losing := func(key kmsg.Key, c clitest.Command) clitest.Command {
+		c.Flags = []string{"-b", startHosted(t, b.Addr(), loses, key)}
+		return c
+	}
+	wantPartitions := func(want int) {
+		t.Helper()
+		m, err := kadm.NewClient(b.Client()).Metadata(t.Context())
+		if got := len(m.Topics["orders"].Partitions); got != want || err != nil {
+			t.Errorf("the topic has %d partitions, want %d: %v", got, want, err)
+		}
+	}
+	topics, groups := b.Command(topic.Command), b.Command(group.Command)
+
+	losing(kmsg.CreateTopics, topics).Prints("Created 1 topic.", "create", "orders", "-p", "2")
+	wantPartitions(2)
+	topics.Fails("already exists", "create", "orders")
+	losing(kmsg.CreatePartitions, topics).Prints("Altered topic", "alter", "orders", "-p", "4")
+	wantPartitions(4)
+
+	groups.Output("reset", "billing", "--topic", "orders", "--to", "start")
+	losing(kmsg.DeleteGroups, groups).Prints("Deleted 1 group.", "delete", "billing")
+	if listed, err := b.Admin.ListGroups(t.Context()); slices.Contains(listed.Groups(), "billing") || err != nil {
+		t.Errorf("the groups are %v: %v", listed.Groups(), err)
+	}
+
+	losing(kmsg.DeleteTopics, topics).Prints("Deleted 1 topic.", "delete", "orders")
+	wantPartitions(0)
+}
+
+func TestThrottleThatOutlastsTheTimeoutIsNoOutage(t *testing.T) {
+	b := embedtest.StartBroker(t, "quota.window.num=2")
+	b.CreateTopic("orders", 1)
+	_, err := b.Admin.AlterClientQuotas(t.Context(), []kadm.AlterClientQuotaEntry{{
+		Entity: kadm.ClientQuotaEntity{{Type: "client-id"}},
+		Ops:    []kadm.AlterClientQuotaOp{{Key: "producer_byte_rate", Value: 200_000}},
+	}})
+	clitest.Check(t, err)
+	command := b.Command(produce.Command)
+	command.Stdin = strings.Repeat(strings.Repeat("x", 999)+"\n", 1100)
+	command.Output("orders", "--timeout", "2s")
+}
