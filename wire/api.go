@@ -132,7 +132,7 @@ type Section struct {
 	Source Source
 	Off    int64
 	Len    int
-	// Stream takes the place of Source and Off when it is not nil.
+	// Stream, unless it is nil, supplies the bytes. Source is then only the file that it holds open, or nil.
 	Stream Stream
 	// Release is called exactly once, when the bytes were sent or will never be.
 	Release func()

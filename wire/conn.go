@@ -117,7 +117,7 @@ func newConn(s *Server, nc net.Conn, l listener) *conn {
 	c.ctx, c.cancel = context.WithCancel(s.base)
 	c.plain = !c.attach(nc)
 	c.wakeups = make(chan struct{}, 1)
-	nc.SetWriteDeadline(c.lastActive.Add(s.cfg.IdleTimeout)) //nolint:errcheck // fails when closed, and then the write does too
+	nc.SetWriteDeadline(c.lastActive.Add(min(s.cfg.IdleTimeout, s.stall))) //nolint:errcheck // fails when closed, and then the write does too
 	return c
 }
 

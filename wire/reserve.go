@@ -106,7 +106,7 @@ func (c *conn) admitted() {
 
 // hurry makes patience count from now on.
 func (c *conn) hurry(now time.Time) {
-	c.nc.SetWriteDeadline(now.Add(c.patience())) //nolint:errcheck // fails when closed, and then the write does too
+	c.nc.SetWriteDeadline(c.writeDeadline(now, now)) //nolint:errcheck // fails when closed, and then the write does too
 }
 
 // patience is how long the peer may take no bytes of an answer. While its frame is the favored one all that wait for memory wait for this

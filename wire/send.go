@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"io"
 	"os"
+	"slices"
 	"time"
 )
 
@@ -25,6 +26,9 @@ var errStream = errors.New("section could not be made")
 
 // errSlow says that the peer took nothing for the idle timeout.
 var errSlow = errors.New("peer takes no bytes")
+
+// errHoldsDeleted says that the peer took nothing for a stall window, while its response kept a deleted file on the disk.
+var errHoldsDeleted = errors.New("took no bytes of a response whose segment has been deleted")
 
 // flush writes all answers that are ready and lets go of their sections.
 func (c *conn) flush() *ending {
@@ -48,6 +52,8 @@ func (c *conn) flush() *ending {
 		return end(reasonShortSection, err.Error())
 	case errors.Is(err, errSlow):
 		return end(reasonSlowReader, fmt.Sprintf("took no bytes for %v (connections.max.idle.ms, less while others wait for its request's memory)", c.patience()))
+	case errors.Is(err, errHoldsDeleted):
+		return end(reasonSlowReader, err.Error())
 	case c.stopping.Load():
 		return end(reasonShutdown, err.Error())
 	}
@@ -217,5 +223,15 @@ func (c *conn) writeExpired(err error, progress bool, since *time.Time) error {
 	if now.Sub(*since) >= c.patience() {
 		return errSlow
 	}
-	return c.nc.SetWriteDeadline(since.Add(c.patience()))
+	holdsDeleted := func(s placed) bool { return isDeleted(s.Source) }
+	if now.Sub(*since) >= c.srv.stall && slices.ContainsFunc(c.out.sections, holdsDeleted) {
+		return errHoldsDeleted
+	}
+	return c.nc.SetWriteDeadline(c.writeDeadline(*since, now))
+}
+
+// writeDeadline returns when a write that has been blocked since a time wakes up: when the peer's time is over, or after
+// a stall window, to look for deleted files.
+func (c *conn) writeDeadline(since, now time.Time) time.Time {
+	return now.Add(min(since.Add(c.patience()).Sub(now), c.srv.stall))
 }

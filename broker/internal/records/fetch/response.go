@@ -155,7 +155,8 @@ func (e *encoder) part(f *partitionFetch) {
 	e.p.Buf = append(b, f.emptyBatch...)
 	switch {
 	case f.converted != nil:
-		e.p.Add(wire.Section{Stream: f.converted, Len: f.converted.size, Release: f.converted.release})
+		c := f.converted
+		e.p.Add(wire.Section{Stream: c, Source: c.slice.File, Len: c.size, Release: c.release})
 	case f.copied != nil:
 		e.p.Buf = append(e.p.Buf, f.copied...)
 	case f.slice.Size > 0:
