@@ -44,22 +44,6 @@ func (t *term) noteRemoved(name string, r replicaID) {
 	t.removed[name][r] = true
 }
 
-// HasRemovedReplica implements topics.Announcer.
-func (c *Controller) HasRemovedReplica(broker int32, name string) bool {
-	t := c.term.Load()
-	if t == nil {
-		return false
-	}
-	t.mu.Lock()
-	defer t.mu.Unlock()
-	for r := range t.removed[name] {
-		if r.broker == broker {
-			return true
-		}
-	}
-	return false
-}
-
 // deleteRemovedReplicas asks the live brokers to delete their removed replicas of topics. The caller holds the topics'
 // locks and has announced their new states, whose leader epochs the requests carry.
 func (t *term) deleteRemovedReplicas(names []string) {

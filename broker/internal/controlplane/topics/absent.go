@@ -84,7 +84,7 @@ func (a *Admin) excuseAbsent(ctx context.Context, names []string) error {
 				continue
 			}
 			topics = slices.DeleteFunc(topics, func(t metanode.Tombstone) bool { return t.ID == [16]byte{} })
-			written, err := a.writeTombstones(ctx, broker, topics)
+			written, err := a.writeTombstones(ctx, topics, broker)
 			if err != nil {
 				return err
 			}
@@ -100,23 +100,13 @@ func (a *Admin) excuseAbsent(ctx context.Context, names []string) error {
 	return nil
 }
 
-// tellAbsentNodes gives tombstones to all unavailable nodes of the quorum, whether or not the deleted topics name them.
-// A node may still have a replica that was moved away in its absence, and cannot learn of that move once the topic is
-// gone. ZooKeeper does not say which brokers have left for good, so their tombstones would pile up there.
-// An available node gets them too if it has not deleted such a replica, as after an error of its disk.
-func (a *Admin) tellAbsentNodes(ctx context.Context, names []string) error {
-	if !a.settings().InQuorum() {
-		return nil
-	}
-	members, err := metanode.QuorumMembers(ctx, a.tree)
-	if err != nil {
-		return err
-	}
-	absent := slices.DeleteFunc(members, func(id int32) bool {
-		hasRemoved := func(name string) bool { return a.announcer.HasRemovedReplica(id, name) }
-		return id == a.replicas.NodeID() || (a.announcer.Available(id) && !slices.ContainsFunc(names, hasRemoved))
-	})
-	if len(absent) == 0 {
+// tellAllBrokers gives every broker the tombstones of deleted topics, whether or not they name it. It may have a copy
+// that was set aside, or a replica that was moved away, and cannot learn whose that is once the topic is gone.
+// ZooKeeper does not say which brokers have left for good, so there only the available ones get them.
+func (a *Admin) tellAllBrokers(ctx context.Context, names []string) error {
+	topics := a.tombstonesOf(names)
+	if _, alone := a.announcer.(standalone); alone {
+		a.deleteCopies(topics)
 		return nil
 	}
 	a.excusing.Lock()
@@ -125,16 +115,30 @@ func (a *Admin) tellAbsentNodes(ctx context.Context, names []string) error {
 	if err != nil {
 		return err
 	}
-	topics := a.tombstonesOf(names)
-	for _, broker := range absent {
-		if !slices.Contains(known[broker].Capabilities, metanode.TombstoneCapability) {
-			continue
-		}
-		if _, err := a.writeTombstones(ctx, broker, topics); err != nil {
+	isMember := a.announcer.Available
+	if a.settings().InQuorum() {
+		members, err := metanode.QuorumMembers(ctx, a.tree)
+		if err != nil {
 			return err
 		}
+		isMember = func(id int32) bool { return slices.Contains(members, id) }
 	}
-	return nil
+	brokers := slices.DeleteFunc(slices.Sorted(maps.Keys(known)), func(id int32) bool {
+		return !isMember(id) || !slices.Contains(known[id].Capabilities, metanode.TombstoneCapability)
+	})
+	_, err = a.writeTombstones(ctx, topics, brokers...)
+	return err
+}
+
+// deleteCopies takes the place of tombstones without a cluster. A failure does not keep the topics' names taken.
+func (a *Admin) deleteCopies(topics []metanode.Tombstone) {
+	ids := make([][16]byte, len(topics))
+	for i, t := range topics {
+		ids[i] = t.ID
+	}
+	if err := a.replicas.DeleteCopies(ids); err != nil {
+		a.logger.Error("copies of deleted topics that were set aside may remain; gregor repair deletes them", "error", err)
+	}
 }
 
 // tombstonesOf returns those of the named deletions whose topics have an id.
@@ -149,16 +153,23 @@ func (a *Admin) tombstonesOf(names []string) (topics []metanode.Tombstone) {
 	return topics
 }
 
-// writeTombstones reports whether the broker lacked any of them. The caller holds excusing.
-func (a *Admin) writeTombstones(ctx context.Context, broker int32, topics []metanode.Tombstone) (bool, error) {
-	ops, err := metanode.TombstoneOps(ctx, a.tree, broker, topics)
-	if err == nil && len(ops) > 0 {
-		err = a.control.Commit(ctx, ops...)
+// writeTombstones reports whether the brokers lacked any of them. The caller holds excusing.
+func (a *Admin) writeTombstones(ctx context.Context, topics []metanode.Tombstone, brokers ...int32) (bool, error) {
+	var all []meta.Op
+	for _, broker := range brokers {
+		ops, err := metanode.TombstoneOps(ctx, a.tree, broker, topics)
+		if err != nil {
+			return false, fmt.Errorf("reading the deleted topics of broker %d: %w", broker, err)
+		}
+		all = append(all, ops...)
 	}
-	if err != nil {
-		return false, fmt.Errorf("recording deleted topics for broker %d: %w", broker, err)
+	if len(all) == 0 {
+		return false, nil
 	}
-	return len(ops) > 0, nil
+	if err := a.control.Commit(ctx, all...); err != nil {
+		return false, fmt.Errorf("recording deleted topics for brokers %v: %w", brokers, err)
+	}
+	return true, nil
 }
 
 // logWait says once for each deletion why it waits for a broker.

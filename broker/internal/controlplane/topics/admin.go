@@ -51,9 +51,6 @@ type Announcer interface {
 	Ready() bool
 	// Available reports whether a broker is registered and fit. It must not block or call the Admin.
 	Available(broker int32) bool
-	// HasRemovedReplica reports whether a broker has yet to confirm that it has deleted a replica of a topic that was
-	// moved away from it. It must not block or call the Admin.
-	HasRemovedReplica(broker int32, name string) bool
 	// Created reports new topics, or topics with new partitions.
 	Created([]controller.Topic)
 	// Deleting asks the other brokers to delete their replicas; Admin.ReplicasDeleted takes the results. It must not
@@ -69,13 +66,12 @@ type Announcer interface {
 // deletion, or at the next start.
 type standalone struct{}
 
-func (standalone) Ready() bool                          { return true }
-func (standalone) Available(int32) bool                 { return true }
-func (standalone) HasRemovedReplica(int32, string) bool { return false }
-func (standalone) Created([]controller.Topic)           {}
-func (standalone) Deleting(string, [16]byte)            {}
-func (standalone) Deleted([]string)                     {}
-func (standalone) RetryDeletions()                      {}
+func (standalone) Ready() bool                { return true }
+func (standalone) Available(int32) bool       { return true }
+func (standalone) Created([]controller.Topic) {}
+func (standalone) Deleting(string, [16]byte)  {}
+func (standalone) Deleted([]string)           {}
+func (standalone) RetryDeletions()            {}
 
 // Admin changes topics.
 type Admin struct {

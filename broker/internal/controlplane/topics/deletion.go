@@ -203,7 +203,7 @@ func (a *Admin) finishLocked(ctx context.Context, names []string) error {
 	if len(finished) == 0 {
 		return nil
 	}
-	if err := a.tellAbsentNodes(ctx, finished); err != nil {
+	if err := a.tellAllBrokers(ctx, finished); err != nil {
 		return err
 	}
 	if err := a.buryRemoteSegments(ctx, finished); err != nil {

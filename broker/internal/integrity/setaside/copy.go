@@ -27,11 +27,13 @@ func Name(id logdir.TopicPartition, key string) string {
 }
 
 // Copy durably adds the local batches that begin below to and end at from or later to a marked directory, as segments.
-// It reports whether there were any.
-func Copy(fsys vfs.FS, l *log.Log, from, to int64, dir, reason string) (copied bool, err error) {
+// It reports whether there were any. The directory gets the topic's id, so that it is deleted with the topic.
+func Copy(fsys vfs.FS, l *log.Log, topicID [16]byte, from, to int64, dir, reason string) (copied bool, err error) {
 	err = eachSegment(l, from, to, func(base int64, batches *io.SectionReader) error {
 		if !copied {
-			if err := errors.Join(fsys.MkdirAll(dir), Mark(fsys, dir, reason), fsys.SyncDir(filepath.Dir(dir))); err != nil {
+			err := errors.Join(fsys.MkdirAll(dir), Mark(fsys, dir, reason), logdir.WriteTopicID(fsys, dir, topicID),
+				fsys.SyncDir(filepath.Dir(dir)))
+			if err != nil {
 				return err
 			}
 		}

@@ -13,7 +13,7 @@ import (
 	"gregor/log/logdir"
 )
 
-// A topic can be deleted while this broker is away. The broker then has a tombstone for it, which it looks for at its
+// A broker gets a tombstone for each deleted topic, since it may have been away, or keep a copy. It looks for them at its
 // start, when its tombstones or its logs change, and before it takes on another topic of the same name.
 
 // UseTombstones makes the broker act on its tombstones in the metadata of a cluster. It must be called before Open.
@@ -137,10 +137,12 @@ func (m *Manager) isInTheWay(u *Update) bool {
 
 var errNotRemoved = errors.New("replicas of deleted topics cannot be removed yet")
 
-// bury takes deleted topics out of the catalog and deletes the directories that have their ids. A directory of such a
-// name without an id is only set aside. It returns the topics with a directory that cannot be read yet.
+// bury takes deleted topics out of the catalog and deletes the directories that have their ids, in use or set aside.
+// A directory of such a name without an id is only set aside. It returns the topics with a directory that cannot be
+// read yet.
 func (m *Manager) bury(ctx context.Context, all []metanode.Tombstone) (unreadable map[string]bool, err error) {
 	deleted := map[string][][16]byte{}
+	var ids [][16]byte
 	for _, t := range all {
 		revoked, err := t.Revoked(ctx, m.tombstones)
 		if err != nil {
@@ -148,11 +150,12 @@ func (m *Manager) bury(ctx context.Context, all []metanode.Tombstone) (unreadabl
 		}
 		if !revoked {
 			deleted[t.Topic] = append(deleted[t.Topic], t.ID)
+			ids = append(ids, t.ID)
 			m.buried.Store(t.ID, nil)
 		}
 	}
-	for name, ids := range deleted {
-		if t := m.catalog.ByName(name); t != nil && slices.Contains(ids, t.ID) {
+	for name, ofName := range deleted {
+		if t := m.catalog.ByName(name); t != nil && slices.Contains(ofName, t.ID) {
 			t.deleted.Store(true)
 			for _, p := range t.Partitions() {
 				m.Deactivate(p)
@@ -173,7 +176,7 @@ func (m *Manager) bury(ctx context.Context, all []metanode.Tombstone) (unreadabl
 			err = errors.Join(err, m.setAside(tp))
 		}
 	}
-	if err = errors.Join(err, m.DeleteLogs(logs)); err != nil {
+	if err = errors.Join(err, m.DeleteLogs(logs), m.DeleteCopies(ids)); err != nil {
 		return unreadable, fmt.Errorf("%w: %w", errNotRemoved, err)
 	}
 	if len(logs) > 0 {
@@ -181,6 +184,15 @@ func (m *Manager) bury(ctx context.Context, all []metanode.Tombstone) (unreadabl
 			"partitions", len(logs), "first", logs[0].String())
 	}
 	return unreadable, nil
+}
+
+// DeleteCopies deletes the directories that were set aside with records of the deleted topics that have these ids.
+func (m *Manager) DeleteCopies(ids [][16]byte) error {
+	paths, err := m.dirs.DeleteStrays(func(id [16]byte) bool { return slices.Contains(ids, id) })
+	for _, path := range paths {
+		m.logger.Info("directory that was set aside is deleted with its topic", "dir", path)
+	}
+	return err
 }
 
 // serves reports whether a partition of the catalog has the log in dir.
