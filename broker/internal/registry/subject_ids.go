@@ -40,6 +40,9 @@ func (s *Service) listSubject(ctx context.Context, q validation.Query) (reply[[]
 	return withView(ctx, s, func(ctx context.Context, view store.View) (ids []validation.ID, err error) {
 		for _, schema := range s.schemasFor(ctx, view.State(), q) {
 			ids = append(ids, validation.ID{Number: schema.ID, GUID: schema.GUID})
+			for _, alias := range schema.Aliases {
+				ids = append(ids, validation.ID{Number: schema.ID, GUID: alias})
+			}
 		}
 		if err := ctx.Err(); err != nil { // the list may be incomplete
 			return nil, err

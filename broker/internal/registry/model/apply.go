@@ -123,6 +123,7 @@ func (s *State) applySchema(k VersionKey, timestamp int64, value []byte) error {
 		} else {
 			schema.GUID = v.digest()
 		}
+		schema.Aliases = schema.aliases()
 		s.addSchema(schema)
 	}
 	s.put(&Version{VersionKey: k, Schema: schema, Timestamp: max(0, timestamp), Deleted: v.Deleted})

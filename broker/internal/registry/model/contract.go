@@ -51,24 +51,30 @@ func (c *Content) CheckContract() error {
 	return nil
 }
 
-// words returns what the GUID covers, in its order.
-func (k *contract) words() (words []string) {
-	addSet := func(set []string) { words = append(words, slices.Compact(slices.Sorted(slices.Values(set)))...) }
-	addPairs := func(pairs map[string]string) {
-		for _, key := range slices.Sorted(maps.Keys(pairs)) {
-			words = append(words, key, pairs[key])
-		}
+func sortedSet(set []string) []string { return slices.Compact(slices.Sorted(slices.Values(set))) }
+
+func sortedPairs(pairs map[string]string) (words []string) {
+	for _, key := range slices.Sorted(maps.Keys(pairs)) {
+		words = append(words, key, pairs[key])
 	}
+	return words
+}
+
+// metadataWords returns what the GUID covers of the metadata, in its order.
+func (k *contract) metadataWords() (words []string) {
 	for _, path := range slices.Sorted(maps.Keys(k.metadata.Tags)) {
 		words = append(words, path)
-		addSet(k.metadata.Tags[path])
+		words = append(words, sortedSet(k.metadata.Tags[path])...)
 	}
-	addPairs(k.metadata.Properties)
-	addSet(k.metadata.Sensitive)
+	return slices.Concat(words, sortedPairs(k.metadata.Properties), sortedSet(k.metadata.Sensitive))
+}
+
+// ruleWords is metadataWords for the rules.
+func (k *contract) ruleWords() (words []string) {
 	for _, r := range slices.Concat(k.ruleSet.MigrationRules, k.ruleSet.DomainRules, k.ruleSet.EncodingRules) {
 		words = append(words, r.Name, r.Doc, r.Kind, r.Mode, r.Type)
-		addSet(r.Tags)
-		addPairs(r.Params)
+		words = append(words, sortedSet(r.Tags)...)
+		words = append(words, sortedPairs(r.Params)...)
 		words = append(words, r.Expr, r.OnSuccess, r.OnFailure)
 		if r.Disabled {
 			words = append(words, "\x01")

@@ -127,7 +127,11 @@ func (s *State) InOtherContexts(name string) (subjects []string) {
 func (s *State) ByGUID(g GUID) []*Schema {
 	s.mu.RLock()
 	defer s.mu.RUnlock()
-	return slices.SortedFunc(slices.Values(s.byGUID[g]), compareSchemas)
+	schemas := s.byGUID[g]
+	if len(schemas) == 0 {
+		schemas = s.byAlias[g]
+	}
+	return slices.SortedFunc(slices.Values(schemas), compareSchemas)
 }
 
 // Similar returns the schemas of a context that have the same words as a text, by id.

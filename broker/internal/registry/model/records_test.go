@@ -2,6 +2,7 @@ package model
 
 import (
 	"crypto/md5"
+	"encoding/base64"
 	"encoding/json"
 	"fmt"
 	"strings"
@@ -139,7 +140,7 @@ func TestGUIDs(t *testing.T) {
 	j.commit(j.PlanDeleteVersion(VersionKey{"a", 2}, false))
 	j.commit(j.PlanVersion(VersionKey{Subject: "b"}, 4, Content{Type: "JSON", Text: "z"}))
 	j = load(compact(j.log, len(j.log), true))
-	if got := j.ByID(".", 1).GUID; got != md5.Sum([]byte("xns\x00\x00\x00\x02a1b2")) {
+	if got := j.ByID(".", 1).GUID; got != md5.Sum([]byte("xns\x00\x00\x00\x02\x01a1b2")) {
 		t.Errorf("the digest is %s", got)
 	}
 	if got := j.ByID(".", 2).GUID.String(); got != "00010203-0405-0607-0809-0a0b0c0d0e0f" {
@@ -147,6 +148,23 @@ func TestGUIDs(t *testing.T) {
 	}
 	if j.ByID(".", 3).GUID == j.ByID(".", 4).GUID {
 		t.Error("one text has the same GUID as Avro and as JSON Schema")
+	}
+}
+
+func TestGUIDsThatWereGivenOutStillResolve(t *testing.T) {
+	const contract = `"metadata":{"properties":{"a":"1"}},"ruleSet":{"domainRules":[{"name":"r"}]}`
+	stored := md5.Sum([]byte("ya1r"))
+	j := load(parseLog(`
+		{"keytype":"SCHEMA","subject":"a","version":1} => {"id":1,"schema":"x",` + contract + `}
+		{"keytype":"SCHEMA","subject":"a","version":2} => {"id":2,"schema":"y",` + contract + `,"md5":"` + base64.StdEncoding.EncodeToString(stored[:]) + `"}
+		{"keytype":"SCHEMA","subject":"a","version":3} => {"id":3,"schema":"z","metadata":{}}
+		{"keytype":"SCHEMA","subject":"a","version":4} => {"id":4,"schema":"z"}`))
+	for digested, id := range map[string]int32{
+		"x\x01a1\x01r": 1, "xa1r": 1, "y\x01a1\x01r": 2, "ya1r": 2, "z\x01": 3, "z": 4,
+	} {
+		if got := j.ByGUID(md5.Sum([]byte(digested))); len(got) != 1 || got[0].ID != id {
+			t.Errorf("the digest of %q names %v, want id %d", digested, got, id)
+		}
 	}
 }
 
@@ -168,7 +186,7 @@ func FuzzApply(f *testing.F) {
 				j.write(j.tombstones(v.key()))
 			}
 		}
-		if len(j.subjects)+len(j.byID)+len(j.byGUID)+len(j.byWords)+len(j.referrers) > 0 || j.Stats().Skipped > skipped {
+		if len(j.subjects)+len(j.byID)+len(j.byGUID)+len(j.byAlias)+len(j.byWords)+len(j.referrers) > 0 || j.Stats().Skipped > skipped {
 			t.Fatalf("left %v, with %+v", j, j.Stats())
 		}
 	})

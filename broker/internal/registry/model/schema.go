@@ -82,6 +82,8 @@ type Schema struct {
 	Context string
 	ID      int32
 	GUID    GUID
+	// Aliases are further GUIDs that name the schema, unless another schema has one as its own.
+	Aliases []GUID
 	// Fingerprints is kept for whoever parses the schema, so that it is parsed only once to be compared.
 	Fingerprints atomic.Pointer[Fingerprints]
 	// SentWithMapsFirst says that a client has shown a Protobuf file in which other clients count other indexes.

@@ -20,6 +20,7 @@ type State struct {
 	subjects  map[string][]*Version // by ascending number, never empty
 	byID      map[schemaKey]*Schema
 	byGUID    map[GUID][]*Schema
+	byAlias   map[GUID][]*Schema
 	byWords   map[uint64][]*Schema
 	referrers map[VersionKey]map[*Schema]bool
 	configs   map[string]Config
@@ -54,6 +55,7 @@ type Stats struct {
 func NewState() *State {
 	return &State{
 		subjects: map[string][]*Version{}, byID: map[schemaKey]*Schema{}, byGUID: map[GUID][]*Schema{},
+		byAlias: map[GUID][]*Schema{},
 		byWords: map[uint64][]*Schema{}, referrers: map[VersionKey]map[*Schema]bool{},
 		configs: map[string]Config{}, modes: map[string]Mode{}, contexts: map[string]bool{},
 		highest: map[string]int32{}, retired: map[string]int32{}, spellings: map[key]map[string]bool{},
@@ -115,6 +117,9 @@ func (s *State) release(v *Version) {
 func (s *State) addSchema(schema *Schema) {
 	s.byID[schema.key()] = schema
 	s.byGUID[schema.GUID] = append(s.byGUID[schema.GUID], schema)
+	for _, alias := range schema.Aliases {
+		s.byAlias[alias] = append(s.byAlias[alias], schema)
+	}
 	s.byWords[schema.words] = append(s.byWords[schema.words], schema)
 	for _, r := range schema.References {
 		addToSet(s.referrers, r.Target(schema.Context), schema)
@@ -126,6 +131,9 @@ func (s *State) addSchema(schema *Schema) {
 func (s *State) removeSchema(schema *Schema) {
 	delete(s.byID, schema.key())
 	removeFromList(s.byGUID, schema.GUID, schema)
+	for _, alias := range schema.Aliases {
+		removeFromList(s.byAlias, alias, schema)
+	}
 	removeFromList(s.byWords, schema.words, schema)
 	for _, r := range schema.References {
 		removeFromSet(s.referrers, r.Target(schema.Context), schema)
