@@ -73,20 +73,25 @@ func TestRoundTrips(t *testing.T) {
 
 func TestEncodeNamesWhatIsWrong(t *testing.T) {
 	for want, c := range map[string]sample{
-		`typo`:              {Avro, withField(`"int","default":1`), `{"typo":1}`},
-		`amount`:            {Avro, record(`{"name":"amount","type":"int"}`), `{}`},
-		`scale`:             {Avro, `{"type":"bytes","logicalType":"decimal","precision":5,"scale":1}`, `1.25`},
-		`null does not fit`: {Avro, `"double"`, `null`},
-		`type float`:        {Avro, `"float"`, `1e39`},
-		`type int`:          {Avro, `["null","int"]`, `2147483648`},
-		`invalid JSON`:      {Avro, `"string"`, `"\ud800"`},
-		`multiple of`:       {JSON, `{"multipleOf":0.01}`, `19.995`},
-		`"other"`:           {Protobuf, message(`int32 a = 1;`), `{"other":1}`},
-		`#/properties/a`:    {JSON, `{"properties":{"a":{"type":"string"}}}`, `{"a":1}`},
-		`"extra"`:           {JSON, `{"additionalProperties":false}`, `{"extra":1}`},
-		`exactly one`:       {JSON, `{"oneOf":[{},{}]}`, `1`},
-		`cannot check`:      {JSON, `{"pattern":"(?=a"}`, `"a"`},
-		`duplicate`:         {JSON, `{}`, `{"a":1,"a":2}`},
+		`typo`:               {Avro, withField(`"int","default":1`), `{"typo":1}`},
+		`amount`:             {Avro, record(`{"name":"amount","type":"int"}`), `{}`},
+		`scale`:              {Avro, `{"type":"bytes","logicalType":"decimal","precision":5,"scale":1}`, `1.25`},
+		`not a uuid`:         {Avro, `["null",{"type":"string","logicalType":"uuid"}]`, `"order-17"`},
+		`milliseconds since`: {Avro, `{"type":"long","logicalType":"timestamp-millis"}`, `1799155100938000`},
+		`days since`:         {Avro, `{"type":"int","logicalType":"date"}`, `20270105`},
+		`no time of day`:     {Avro, `{"type":"int","logicalType":"time-millis"}`, `86400000`},
+		`without quotes`:     {Avro, `["null",{"type":"bytes","logicalType":"decimal","precision":9,"scale":2}]`, `{"bytes":"09"}`},
+		`null does not fit`:  {Avro, `"double"`, `null`},
+		`type float`:         {Avro, `"float"`, `1e39`},
+		`type int`:           {Avro, `["null","int"]`, `2147483648`},
+		`invalid JSON`:       {Avro, `"string"`, `"\ud800"`},
+		`multiple of`:        {JSON, `{"multipleOf":0.01}`, `19.995`},
+		`"other"`:            {Protobuf, message(`int32 a = 1;`), `{"other":1}`},
+		`#/properties/a`:     {JSON, `{"properties":{"a":{"type":"string"}}}`, `{"a":1}`},
+		`"extra"`:            {JSON, `{"additionalProperties":false}`, `{"extra":1}`},
+		`exactly one`:        {JSON, `{"oneOf":[{},{}]}`, `1`},
+		`cannot check`:       {JSON, `{"pattern":"(?=a"}`, `"a"`},
+		`duplicate`:          {JSON, `{}`, `{"a":1,"a":2}`},
 	} {
 		if _, err := parse(t, c.typ, c.text).Encode(nil, nil, []byte(c.value)); err == nil || !strings.Contains(err.Error(), want) {
 			t.Errorf("%s with %s: got %v, want %s", c.value, c.text, err, want)
@@ -98,6 +103,8 @@ func TestAvroInputKeepsItsMeaning(t *testing.T) {
 	const decimal = `{"type":"bytes","logicalType":"decimal","precision":4,"scale":2}`
 	for _, c := range [][3]string{
 		{`{"type":"array","items":` + decimal + `}`, `["12.34",-1.28,1.28,-1.29,0,1e1]`, `[12.34,-1.28,1.28,-1.29,0.00,10.00]`},
+		{`{"type":"int","logicalType":"date"}`, `2932896`, `2932896`},
+		{`{"type":"string","logicalType":"uuid"}`, `"0B1F6C1E-52a4-4c0e-9d53-7f2a8e6b4c10"`, `"0B1F6C1E-52a4-4c0e-9d53-7f2a8e6b4c10"`},
 		{withField(decimal + `,"default":"1"`), `{}`, `{"a":0.49}`},
 		{`{"type":"bytes","logicalType":"decimal","precision":64,"scale":127}`, `"a"`, `"a"`},
 		{`["float","long"]`, `9007199254740993`, `{"long":9007199254740993}`},

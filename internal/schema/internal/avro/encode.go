@@ -91,6 +91,9 @@ func (e *encoder) value(n *node, value any, depth int) *mismatch {
 	if n.kind == "union" {
 		return e.union(n, value, depth+1)
 	}
+	if reason := misreading(n, value); reason != "" && !e.inDefault {
+		return &mismatch{reason: reason}
+	}
 	fits := false
 	switch value := value.(type) {
 	case nil:

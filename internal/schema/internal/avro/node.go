@@ -22,6 +22,7 @@ type node struct {
 	fieldNames       map[string]bool
 	precision, scale int // of a decimal; other types have no precision
 	time             timeType
+	isUUID           bool
 }
 
 // Name returns the full name of a named type, and otherwise its kind.
@@ -116,6 +117,7 @@ func (s *Schema) link(t *avro.SchemaNode, namespace string) *node {
 	n.kind, n.aliases = t.Type, t.Aliases
 	n.precision, n.scale = decimalOf(t)
 	n.time = timeTypeOf(t)
+	n.isUUID = t.Type == "string" && t.Props[hiddenLogical] == `"uuid"`
 	switch t.Type {
 	case "enum":
 		n.symbols = t.Symbols

@@ -11,6 +11,7 @@ import (
 type question struct {
 	reader, writer *node
 	types          typeSet
+	lenient        bool
 }
 
 // problem is a negative answer. Most are discarded while alternatives are tried, so the message is formatted late.
@@ -67,7 +68,7 @@ func (c *comparison) covers(r, w *node, types typeSet) *problem {
 	if r == nil || types == 0 {
 		return nil
 	}
-	q := question{r, w, types}
+	q := question{r, w, types, c.lenient}
 	if p, ok := c.answers[q]; ok {
 		return p
 	}
@@ -104,6 +105,11 @@ func every[T any](list []T, check func(T) *problem) *problem {
 }
 
 func (c *comparison) decide(r, w *node, types typeSet) *problem {
+	if c.lenient && types&objects != 0 {
+		if p := c.keepsBranches(r, w); p != nil {
+			return p
+		}
+	}
 	switch {
 	case r.all != nil:
 		return every(r.all, func(part *node) *problem { return c.covers(part, w, types) })
