@@ -32,6 +32,15 @@ func TestRefusedKeysArePaused(t *testing.T) {
 	})
 }
 
+func TestPlainNotFoundIsAnOutage(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		store := openOnPipes(t, http.NotFound)
+		_, err := read(t, store, "a", 0, -1)
+		wantError(t, err, errPlainNotFound)
+		wantError(t, store.Delete(t.Context(), "a"), errPlainNotFound)
+	})
+}
+
 func TestRefusalsThatPassAndOthers(t *testing.T) {
 	for _, c := range []struct {
 		status     int

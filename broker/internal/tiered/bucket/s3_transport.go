@@ -1,13 +1,19 @@
 package bucket
 
 import (
+	"bytes"
 	"crypto/tls"
 	"crypto/x509"
+	"encoding/xml"
+	"errors"
 	"fmt"
+	"io"
 	"net"
 	"net/http"
 	"sync/atomic"
 	"time"
+
+	"github.com/minio/minio-go/v7"
 
 	"gregor/broker/internal/core/filewatch"
 	"gregor/internal/files/textfile"
@@ -44,7 +50,32 @@ func (t *trustingTransport) RoundTrip(r *http.Request) (*http.Response, error) {
 	if err == nil && r.Method == http.MethodDelete && response.Header.Get("X-Amz-Delete-Marker") == "true" {
 		t.sawDeleteMarker.Store(true)
 	}
+	if err == nil && response.StatusCode == http.StatusNotFound {
+		return checkNotFound(response)
+	}
 	return response, err
+}
+
+// errPlainNotFound is an outage. The library would make up NoSuchKey or NoSuchBucket for it, or take a deletion as done.
+var errPlainNotFound = errors.New("status 404 without an S3 error, as from a proxy whose store is down; " +
+	"if the store runs, check the endpoint in gregor.remote.url")
+
+// checkNotFound passes on a 404 that comes from a store, which names the request or sends an error document.
+func checkNotFound(response *http.Response) (*http.Response, error) {
+	if response.Header.Get("X-Amz-Request-Id") != "" {
+		return response, nil
+	}
+	const maxErrorBytes = 64 << 10
+	defer response.Body.Close()
+	body, err := io.ReadAll(io.LimitReader(response.Body, maxErrorBytes))
+	if err != nil {
+		return nil, err
+	}
+	if xml.Unmarshal(body, new(minio.ErrorResponse)) != nil {
+		return nil, errPlainNotFound
+	}
+	response.Body = io.NopCloser(bytes.NewReader(body))
+	return response, nil
 }
 
 func (t *trustingTransport) CloseIdleConnections() { t.current.Load().CloseIdleConnections() }
