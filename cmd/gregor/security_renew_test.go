@@ -41,6 +41,14 @@ func TestRenewalOfTheAuthorityKeepsTheFilesUsable(t *testing.T) {
 	sh.expect(0, create) // which verifies every certificate
 }
 
+func TestGrowingNeedsTheBrokersOwnID(t *testing.T) {
+	sh := newShell(t)
+	sh.expect(0, "security init secure --data-dir data")
+	sh.write("data/meta.properties", "version=0\nbroker.id=0\n")
+	sh.expect(1, "security init secure --data-dir data --broker 1=a --broker 2=b --broker 3=c", "--broker 0=HOST")
+	sh.expect(0, "security init secure --data-dir data --broker 0=a --broker 2=b --broker 3=c")
+}
+
 func TestSecurityCommandsSayWhatEachMachineNeeds(t *testing.T) {
 	sh := newShell(t)
 	sh.expect(0, "security init secure --data-dir data --broker 1=a --broker 2=b --broker 3=b:9094",

@@ -22,7 +22,9 @@ import (
 	"gregor/internal/config"
 	"gregor/internal/files/ownership"
 	"gregor/internal/problem/advice"
+	"gregor/log/logdir"
 	"gregor/log/mounts"
+	"gregor/log/vfs"
 )
 
 // setup is one run of init.
@@ -161,6 +163,9 @@ func (s *setup) prepare(nodes []node) (chosen string, err error) {
 	if err := mounts.Check(s.dataDirs(nodes[0])...); err != nil {
 		return "", err
 	}
+	if err := s.checkIDs(nodes); err != nil {
+		return "", err
+	}
 	// Whoever happens to own the working directory must not get the keys.
 	var dataDirs []string
 	if n, found := s.nodeWithData(nodes); found || s.dataDir != "" {
@@ -168,6 +173,26 @@ func (s *setup) prepare(nodes []node) (chosen string, err error) {
 	}
 	ownership.AdoptOrWarn(s.streams.Err, append(dataDirs, s.dir)...)
 	return chosen, os.MkdirAll(s.dir, 0o755)
+}
+
+// checkIDs refuses a cluster in which no node could start on the data that this machine has.
+func (s *setup) checkIDs(nodes []node) error {
+	n, found := s.nodeWithData(nodes)
+	if !found || len(s.brokers) == 0 {
+		return nil
+	}
+	for _, dir := range s.dataDirs(n) {
+		identity, err := logdir.IdentityOf(vfs.OS(), dir)
+		if err != nil {
+			return err
+		}
+		id := int(identity.BrokerID)
+		if id >= 0 && !slices.ContainsFunc(nodes, func(n node) bool { return n.id == id }) {
+			return fmt.Errorf("%s has the data of broker %d, and no --broker has that id; "+
+				"name this machine with --broker %[2]d=HOST, or give another --data-dir", dir, id)
+		}
+	}
+	return nil
 }
 
 func (s *setup) path(name string) string { return filepath.Join(s.dir, name) }
