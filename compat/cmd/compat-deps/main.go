@@ -102,7 +102,7 @@ func goPrograms() []dependency {
 
 func jarSets() []dependency {
 	var list []dependency
-	for _, set := range []maven.Set{maven.KafkaPrograms(), maven.Streams(), maven.Debezium(), maven.Protobuf()} {
+	for _, set := range []maven.Set{maven.KafkaPrograms(), maven.Streams(), maven.Debezium(), maven.Protobuf(), maven.AvroConverter()} {
 		list = append(list, dependency{name: set.Name, ensure: set.Ensure})
 	}
 	for _, set := range jars.All() {

@@ -27,6 +27,8 @@ const classesFolder = "classes"
 type Set struct {
 	Name      string   // folder name in the cache
 	Artifacts []string // group:name:version, or group:name:version:classifier
+
+	excluded []string // groups that no artifact may bring along
 }
 
 // Ensure fetches the set unless it is there and returns its folder.
@@ -72,7 +74,7 @@ func (s Set) pom() []byte {
 			fmt.Fprintf(&b, `<classifier>%s</classifier>`, p[3])
 		}
 		b.WriteString(`<exclusions>`)
-		for _, group := range unused {
+		for _, group := range append(unused, s.excluded...) {
 			fmt.Fprintf(&b, `<exclusion><groupId>%s</groupId><artifactId>*</artifactId></exclusion>`, group)
 		}
 		b.WriteString(`</exclusions></dependency>`)
