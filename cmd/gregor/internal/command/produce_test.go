@@ -53,7 +53,7 @@ func TestProduceSplitsItsInput(t *testing.T) {
 	for i, tc := range []struct{ flags, stdin, want, warning string }{
 		{"", "a\rb\r", "=a|=b|", "end in CR"},
 		{"", "a\rb\n", "=a\rb|", "has a CR"},
-		{"", "a\x00b\x00", "=a\x00b\x00|", ""},
+		{"--raw", "a\x00b\x00", "=a\x00b\x00|", ""},
 		{"--raw", "a\rb\r", "=a\rb\r|", ""},
 		{"-K:", "k:a\n\nk:b\r\n \r\n", "k=a|k=b|", ""},
 		{`-D \0`, "\xff\xfea\r\n\x00b", "=\xff\xfea\r\n|=b|", ""},
@@ -72,6 +72,10 @@ func TestProduceSplitsItsInput(t *testing.T) {
 	}
 	piped(b, "").Fails("add --whole-file or --lines", "-t", "t", file)
 	piped(b, "").Fails("sends the bytes as they are", "t", "--whole-file", "-K:")
+	piped(b, "\x89PNG\r\n\x1a\n\x00\x00").Fails("has NUL bytes", "image")
+	if got := read(b, "image", "-f%s|"); got != "" {
+		t.Errorf("a part of the file was written: %q", got)
+	}
 	piped(b, "\xff\xfea").Fails("use --raw or --whole-file", "t")
 	piped(b, "").Fails("TOPIC is missing", "-J")
 	piped(b, strings.Repeat("x", 1001)).Fails("raise max.message.bytes", "t", "--whole-file")

@@ -133,6 +133,9 @@ func (o *options) sendLines(sender *Sender, name string, in *input) error {
 			err = fmt.Errorf("%w; %s", err, sender.sizeAdvice())
 		case errors.Is(err, textfile.ErrInvalid):
 			err = fmt.Errorf("%w; to send its bytes as they are, use --raw or --whole-file", err)
+		case err == nil && number == 1 && o.expectsText() && lines.LooksBinary(line):
+			return fmt.Errorf("%s has NUL bytes, so it is not lines of text; unpack it or save it as UTF-8, send it as "+
+				"one record with --whole-file, or cut it at each LF with --raw", name)
 		case err == nil && o.isFiller(line):
 			continue
 		case err == nil:
@@ -167,6 +170,11 @@ func (o *options) send(sender *Sender, r *kgo.Record) error {
 	}
 	o.schemas.watch(r)
 	return sender.Send(r, nil)
+}
+
+// expectsText reports whether the flags leave no reason for a NUL byte in the input.
+func (o *options) expectsText() bool {
+	return !o.raw && o.delimiter == nil && bytes.IndexByte(o.separator, 0) < 0
 }
 
 // isFiller reports a blank line in a format in which it cannot be a record.

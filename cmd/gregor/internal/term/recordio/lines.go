@@ -44,6 +44,15 @@ func (r *LineReader) SplitAt(delimiter Delimiter) { r.end, r.raw = delimiter, tr
 // SplitsAtCR reports whether Next has found CR in place of LF.
 func (r *LineReader) SplitsAtCR() bool { return r.splitCR }
 
+// LooksBinary reports whether the first line, or what has been read beyond it, has a NUL byte within 8 KiB. Text has
+// none, and nearly every other format has one that early.
+func (r *LineReader) LooksBinary(first []byte) bool {
+	const window = 8 << 10
+	first = first[:min(len(first), window)]
+	ahead, _ := r.in.Peek(min(r.in.Buffered(), window-len(first))) // it has these bytes, so it does not wait
+	return bytes.IndexByte(first, 0) >= 0 || bytes.IndexByte(ahead, 0) >= 0
+}
+
 // Next returns the next line without its ending, or io.EOF. The line is valid until the next call.
 func (r *LineReader) Next() ([]byte, error) {
 	if r.err != nil {
