@@ -107,10 +107,15 @@ func (l *Log) firstDirty(list segments) int64 {
 	return first
 }
 
+// mustKeepSegments reports whether no segment may be replaced. A lost one could not be put back once its neighbours
+// have changed.
+func (l *Log) mustKeepSegments() bool {
+	return l.damage.rebuild.Load() != nil || len(l.Losses()) > 0 || l.doubtedStart() != nil
+}
+
 // cleanEnd returns the index in list of the first segment that may not be cleaned.
 func (l *Log) cleanEnd(list segments, first, minLagMs int64) (int, error) {
-	// A lost segment could not be put back once its neighbours are merged.
-	if l.damage.rebuild.Load() != nil || len(l.Losses()) > 0 || l.doubtedStart() != nil {
+	if l.mustKeepSegments() {
 		return 0, nil
 	}
 	end := max(min(list.find(l.LastStable()), len(list)-1), 0)

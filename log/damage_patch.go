@@ -15,8 +15,8 @@ import (
 var ErrOtherBatches = errors.New("the batches are not those that were damaged")
 
 // Patch overwrites damage with another replica's committed batches for the same offsets, and syncs them. They must fill
-// the damaged bytes exactly, so no other byte changes, and a crash at any point loses nothing that was intact. The
-// errors include ErrOtherBatches and ErrSegmentChanged.
+// the damaged bytes exactly, so no other byte changes, and a crash at any point loses nothing that was intact. They may
+// still have trimmed records that this log has erased. The errors include ErrOtherBatches and ErrSegmentChanged.
 func (l *Log) Patch(d Damage, batches []byte) error {
 	s := d.Segment.segment
 	l.files.Lock() // excludes truncation, compaction, retention and the end of a move
@@ -27,6 +27,9 @@ func (l *Log) Patch(d Damage, batches []byte) error {
 	list := *l.list.Load()
 	if !slices.Contains(list, s) {
 		return ErrSegmentChanged
+	}
+	if int64(len(batches)) != d.End-d.Pos {
+		batches = withoutTrimmed(batches, l.StartOffset())
 	}
 	if int64(len(batches)) != d.End-d.Pos {
 		return fmt.Errorf("%w: they have %d bytes instead of %d", ErrOtherBatches, len(batches), d.End-d.Pos)
@@ -60,11 +63,32 @@ func (l *Log) Patch(d Damage, batches []byte) error {
 	return err
 }
 
+// withoutTrimmed returns batches as DropTrimmed would leave them. It returns them unchanged if they cannot be read.
+func withoutTrimmed(batches []byte, start int64) []byte {
+	var kept []byte
+	for rest := batches; len(rest) > 0; {
+		if batch.Verify(rest) != nil {
+			return batches
+		}
+		e := entryAt(rest, 0)
+		if e.LastOffset >= start-1 {
+			b, _, err := batch.CutBelow(rest[:e.Size], start)
+			if err != nil {
+				return batches
+			}
+			kept = append(kept, b...)
+		}
+		rest = rest[e.Size:]
+	}
+	return kept
+}
+
 // checkPatch fails unless batches are provably what stored held before the damage. Uncompacted batches are, because no
 // other batches of that size have these offsets. A compacted batch must share its checksum or its records with the
-// stored bytes, because replicas can keep different records of equal size.
+// stored bytes, because replicas can keep different records of equal size. Records below the log start do not count.
 func (l *Log) checkPatch(d *Damage, stored, batches []byte) error {
 	complete, alike, next, compacted := true, true, d.First, l.cfg.Load().Compacted
+	start := l.StartOffset()
 	for len(batches) > 0 {
 		e, err := batch.ReadEntry(batches)
 		if err == nil {
@@ -83,7 +107,9 @@ func (l *Log) checkPatch(d *Damage, stored, batches []byte) error {
 				return fmt.Errorf("offset %d has leader epoch %d instead of %d", e.BaseOffset, e.LeaderEpoch, epoch)
 			}
 			h, _ := batch.ReadHeader(batches) // ReadEntry has checked it
-			complete = complete && e.BaseOffset == next && h.Count == h.LastDelta+1
+			whole := e.BaseOffset == next && h.Count == h.LastDelta+1
+			trimmed := !compacted && e.BaseOffset < start && int64(h.Count) > e.LastOffset-start
+			complete = complete && (whole || trimmed)
 			alike = alike && (same(batch.CRCPos, batch.AttributesPos) || same(batch.AttributesPos, e.Size))
 		} else { // the header of a compressed set does not show its first offset
 			complete = complete && (e.Codec == batch.None && e.BaseOffset == next || e.Codec != batch.None && !compacted)

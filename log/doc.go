@@ -20,7 +20,7 @@
 //	read      fetch.go (records with their watermarks and aborted transactions), read.go, search.go, timestamp.go,
 //	          scan.go, slice.go, entries.go (reading a slice into memory)
 //	delete    truncate.go, retention.go, forecast.go, discard.go (log start offset), clock.go (Tick, ages),
-//	          erase.go (deleted records in segments that stay)
+//	          erase.go and erase_trim.go (deleted records in segments that stay)
 //	open      open.go, inventory.go (the files found), recover.go, recoverstate.go, hints.go, close.go
 //	files     dir.go, handles.go (the cache of open files), writers.go (the limit on files open for writing),
 //	          turns.go (bulk work that yields to appends)

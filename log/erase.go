@@ -15,7 +15,7 @@ import (
 	"gregor/log/vfs"
 )
 
-// This file takes deleted records out of segments that stay. See docs/design/deletion.md.
+// This file and erase_trim.go take deleted records out of segments that stay. See docs/design/deletion.md.
 
 // minPurgePause is the least time between two cleans for expired tombstones, which a replica may keep from going.
 const minPurgePause = time.Minute
@@ -28,48 +28,8 @@ type cleaning struct {
 	purgeDue atomic.Bool
 	// purgeAfterMs is the time before which purgeDue is not set again.
 	purgeAfterMs atomic.Int64
-}
-
-// TrimmedSegment is a segment with records below the log start offset.
-type TrimmedSegment struct {
-	Base   int64
-	Active bool
-	// Rewritten says that it lacks its first records already, as after an earlier DropTrimmed.
-	Rewritten bool
-	// TrimmedBytes is the size of its batches below the log start, and KeptBytes that of the others.
-	TrimmedBytes, KeptBytes int64
-}
-
-// Trimmed describes the segment that holds the log start offset. found is false unless that segment also has a
-// batch of records that lies wholly below the start.
-func (l *Log) Trimmed() (TrimmedSegment, bool, error) {
-	for {
-		list, start := l.list.Load(), l.StartOffset()
-		s := (*list)[max(list.find(start), 0)]
-		if s.base >= start || l.doubtedStart() != nil {
-			return TrimmedSegment{}, false, nil
-		}
-		cut, err := s.cutPoint(start)
-		found := TrimmedSegment{
-			Base: s.base, Active: s == list.active(), TrimmedBytes: cut.pos, KeptBytes: s.size.Load() - cut.pos,
-		}
-		if err == nil && cut.pos > 0 {
-			err = s.scan(s.base, logPosition{offset: math.MaxInt64}, func(scan *scanner, _ vfs.File) (bool, error) {
-				// DropTrimmed leaves an empty batch, but a message of an older format can have the same size.
-				empty := scan.entry.Size == batch.HeaderSize && scan.entry.Magic == 2
-				if empty {
-					found.TrimmedBytes -= batch.HeaderSize
-				}
-				showsBase := scan.entry.Magic == 2 || scan.entry.Codec == batch.None
-				found.Rewritten = empty || (showsBase && scan.entry.BaseOffset > s.base)
-				return false, nil
-			})
-		}
-		if err != nil && l.changedSince(list) {
-			continue
-		}
-		return found, err == nil && found.TrimmedBytes > 0, err
-	}
+	// trimmedBelow is the value of Log.TrimmedBelow.
+	trimmedBelow atomic.Int64
 }
 
 // Roll closes the active segment if it has the given base offset.
@@ -111,103 +71,12 @@ func (l *Log) Shrink(base int64) error {
 	return err
 }
 
-// DropTrimmed writes the segment that holds start again, without the batches below it. start and bound are the
-// checkpointed log start offset and recovery point. It reports false if the segment cannot be replaced yet: it must
-// be closed, and end at or below bound and the last stable offset. Its error wraps a *diskroom.Shortage if
-// the disk cannot spare room for the copy.
-func (l *Log) DropTrimmed(ctx context.Context, start, bound int64) (done bool, err error) {
-	if !l.cleaning.running.TryLock() {
-		return false, nil
-	}
-	defer l.cleaning.running.Unlock()
-	c := l.newErasingCleaner(ctx)
-	list := *l.list.Load()
-	i := list.find(start)
-	end, err := l.cleanEnd(list, start, 0)
-	if err != nil || i < 0 || i >= end || list[i+1].base > bound {
-		return false, err
-	}
-	if current := l.StartOffset(); current < start || current >= list[i+1].base {
-		return false, nil // the log has been truncated, or a later trim has passed the whole segment
-	}
-	err = c.dropBelowStart(list[i], start, list[i+1].base)
-	if errors.Is(err, errSegmentGone) || errors.Is(err, fs.ErrNotExist) || (err != nil && c.truncated()) {
-		return false, nil
-	}
-	return err == nil, err
-}
-
 // newErasingCleaner returns a cleaner that compacts nothing, and only reads and replaces segments.
 func (l *Log) newErasingCleaner(ctx context.Context) *cleaner {
 	return &cleaner{
 		Log: l, ctx: ctx, buf: make([]byte, chunkBytes), truncationsBefore: l.truncations.Load(),
 		filter: compact.NewFilter(nil, compact.Rules{}, nil),
 	}
-}
-
-// dropBelowStart replaces s, which ends at the offset next, with a copy that lacks the batches below start. The copy
-// keeps the name, like a compacted segment, so recovery and Apache Kafka know how to complete the swap.
-func (c *cleaner) dropBelowStart(s *segment, start, next int64) error {
-	aborted, err := c.AbortedIn(start, next)
-	if err != nil {
-		return err
-	}
-	cut, err := s.cutPoint(start)
-	if err != nil {
-		return err
-	}
-	kept := batch.HeaderSize + s.size.Load() - cut.pos
-	need := kept + min(s.indexBytes(), kept)
-	defer c.claimRoom(need)()
-	c.room.Repays(s.size.Load() - kept)
-	if err := c.room.Reserve(c.ctx, need); err != nil {
-		return err
-	}
-	out, err := c.newOutput(s.base)
-	if err != nil {
-		return c.writeError(err)
-	}
-	for _, a := range aborted {
-		if a.LastOffset < next { // an entry belongs to the segment of its marker
-			out.aborted.add(appendAborted(nil, a))
-		}
-	}
-	err = c.entries(s, start-1, func(b []byte) (bool, error) { return true, c.copyEntry(out, b, start) })
-	if err == nil {
-		err = c.write(out)
-	}
-	if err == nil {
-		err = c.finish(out, segments{s})
-	}
-	if err != nil {
-		return c.discardOutputs(outputs{out}, c.writeError(err))
-	}
-	return c.swap(outputs{out}, segments{s})
-}
-
-// copyEntry appends the entry b to out. Of the batch that ends just below start it keeps only the header, without which
-// a truncation to the log start would go back to the base of the segment.
-func (c *cleaner) copyEntry(out *output, b []byte, start int64) error {
-	e, from := entryAt(b, 0), len(out.buf)
-	switch {
-	case e.LastOffset >= start:
-		out.buf = append(out.buf, b...)
-	case e.Magic == 2:
-		h, err := batch.ReadHeader(b)
-		if err != nil {
-			return err
-		}
-		out.buf = batch.AppendEmpty(out.buf, &h)
-	default: // the older formats have no empty entries
-		return nil
-	}
-	e = entryAt(out.buf, from)
-	out.addToIndexes(out.end, &e)
-	out.end += int64(e.Size)
-	if len(out.buf) < len(c.buf) {
-		return nil
-	}
-	return c.write(out)
 }
 
 // PrepareCompaction gives compaction work in a log that gets no records: an active segment that has reached

@@ -227,14 +227,18 @@ func (x *Export) describe(list segments) error {
 	return err
 }
 
-// BatchCRC returns the stored checksum of the batch that holds a local offset.
-func (l *Log) BatchCRC(offset int64) (uint32, error) {
+// HasBatch reports whether the batch that holds a local offset may be the one that had a checksum when it was exported.
+func (l *Log) HasBatch(offset int64, crc uint32) (bool, error) {
 	slice, err := l.Fetch(FetchRequest{Offset: offset, MaxBytes: 1, Limit: ToLogEnd, MinOne: true})
 	defer slice.Release()
 	if err != nil || slice.Size == 0 {
-		return 0, err
+		return false, err
 	}
-	return storedCRC(slice.File, slice.Pos)
+	stored, err := storedCRC(slice.File, slice.Pos)
+	if err != nil || stored == crc {
+		return err == nil, err
+	}
+	return l.MayBeCut(offset)
 }
 
 func storedCRC(file io.ReaderAt, pos int64) (uint32, error) {

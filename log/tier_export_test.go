@@ -46,8 +46,11 @@ func TestExportEqualsTheFiles(t *testing.T) {
 			t.Errorf("%s has %d bytes that differ from the file's %d: %v", ext, len(got), len(want), err)
 		}
 	}
-	if crc, err := l.BatchCRC(17); err != nil || crc == 0 || crc != e.LastBatchCRC {
-		t.Errorf("the last batch has checksum %x, exported was %x: %v", crc, e.LastBatchCRC, err)
+	if has, err := l.HasBatch(17, e.LastBatchCRC); err != nil || !has {
+		t.Errorf("the last batch does not have the exported checksum %x: %v", e.LastBatchCRC, err)
+	}
+	if has, err := l.HasBatch(17, e.LastBatchCRC+1); err != nil || has {
+		t.Errorf("the last batch has another checksum too: %v", err)
 	}
 
 	tail, e, err := exportAll(l, 11)

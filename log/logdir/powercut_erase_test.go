@@ -11,6 +11,7 @@ import (
 	"testing"
 	"time"
 
+	"gregor/log"
 	"gregor/log/logdir"
 	"gregor/log/vfs"
 	"gregor/log/vfs/crashfs"
@@ -77,6 +78,9 @@ func (h *history) dropTrimmed(r *replica) {
 			return err
 		}
 		_, err = r.log.DropTrimmed(h.t.Context(), r.log.StartOffset(), h.set.CheckpointedRecoveryPoint(r.tp))
+		if errors.Is(err, log.ErrNotYet) {
+			err = nil
+		}
 		return errors.Join(err, r.log.DeleteBelowStart())
 	})
 }

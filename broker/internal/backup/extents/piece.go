@@ -33,6 +33,29 @@ func firstExtent(l *log.Log, s Span) (Extent, error) {
 	return Extent{Span: s, Size: int32(size)}, err
 }
 
+// leaveOutTrimmed takes the records below the span out of the size of p. The log erases them only a while after a trim,
+// and a pack that kept them would pass for one without deleted records.
+func (p *piece) leaveOutTrimmed() error {
+	l := p.of.Log
+	if mayBeCut, err := l.MayBeCut(p.From); !mayBeCut {
+		return err
+	}
+	first, err := l.Fetch(log.FetchRequest{Offset: p.From, Limit: log.ToHighWatermark, MinOne: true})
+	if err != nil {
+		return err
+	}
+	stored, err := first.Detach()
+	if err != nil {
+		return err
+	}
+	kept, cuts, _ := batch.CutBelow(stored, p.From) // a batch that cannot be decoded is stored as it is
+	if cuts {
+		p.cuts = true
+		p.Size -= int32(len(stored) - len(kept))
+	}
+	return nil
+}
+
 // measure returns the size of the batches of a span. It stops counting above maxExtentBytes.
 func measure(l *log.Log, s Span) (size int64, err error) {
 	for s.From < s.To && size <= maxExtentBytes && err == nil {
@@ -88,6 +111,11 @@ func EndsWith(l *log.Log, end int64, want BatchID) (bool, error) {
 	if err != nil || entry.LastOffset == end-1 && found == want {
 		return err == nil, err
 	}
+	if entry.LastOffset == end-1 && found.LeaderEpoch == want.LeaderEpoch {
+		if mayBeCut, err := l.MayBeCut(end - 1); mayBeCut || err != nil {
+			return mayBeCut, err
+		}
+	}
 	epoch, epochEnd, _ := l.EpochEnd(want.LeaderEpoch)
 	return l.CleanBelow() >= end && epoch == want.LeaderEpoch && epochEnd >= end, nil
 }
@@ -100,6 +128,7 @@ func idOf(e batch.Entry, stored []byte) BatchID {
 type piece struct {
 	Extent
 	of     *Copy
+	cuts   bool // its first batch has records below the span, which are left out
 	sparse bool
 	stored bool
 	err    error
@@ -182,6 +211,12 @@ func (r *packReader) nextBatch(p *piece) ([]byte, error) {
 		_ = l.Verify(r.next, 1) // has the damage repaired
 		return nil, fmt.Errorf("offset %d: %w", r.next, err)
 	}
+	if r.sent == 0 && p.cuts {
+		if stored, _, err = batch.CutBelow(stored, p.From); err != nil {
+			return nil, fmt.Errorf("offset %d: %w", r.next, err)
+		}
+		e.Size = len(stored)
+	}
 	if e.LastOffset >= p.To || r.sent+e.Size > int(p.Size) {
 		return nil, log.ErrSegmentChanged
 	}
@@ -214,7 +249,7 @@ func (r *packReader) nextEntry(l *log.Log, left int) (stored []byte, err error) 
 	return stored, err
 }
 
-// LacksRecords reports whether compaction has removed records from a batch.
+// LacksRecords reports whether compaction or a trim has removed records from a batch.
 func LacksRecords(e batch.Entry, stored []byte) bool {
 	if e.Magic < 2 {
 		return false

@@ -78,6 +78,9 @@ func (u Uploader) divide(copies []*Copy) (pieces []*piece) {
 		for rest := c.Span; c.Err == nil && rest.From < rest.To; {
 			p := &piece{of: c}
 			p.Extent, c.Err = firstExtent(c.Log, rest)
+			if c.Err == nil && p.Size > 0 {
+				c.Err = p.leaveOutTrimmed()
+			}
 			if c.Err != nil || budget <= 0 && p.Size > sharedBytes {
 				break
 			}

@@ -12,6 +12,9 @@ import (
 	"gregor/log/batch"
 )
 
+// maxErasedBytes is how much the backup may have beyond the damaged bytes, of records that a trim has erased from the log.
+const maxErasedBytes = 32 << 20
+
 // ReadDamaged returns the batches that the newest moment has for the offsets of some damage.
 func (r *Refiller) ReadDamaged(ctx context.Context, p *replica.Partition, d log.Damage) (found []byte, err error) {
 	s, err := r.open(ctx, r.Store)
@@ -33,7 +36,7 @@ func (r *Refiller) ReadDamaged(ctx context.Context, p *replica.Partition, d log.
 			}
 			batches = batches[e.Size:]
 		}
-		if int64(len(found)) > d.End-d.Pos { // the log has been compacted since
+		if int64(len(found)) > d.End-d.Pos+maxErasedBytes { // the log has been compacted since
 			return log.ErrOtherBatches
 		}
 		return nil

@@ -169,9 +169,9 @@ func (p *process) MoveStart(offset int64) error {
 	return nil
 }
 
-func (p *process) BatchCRC(offset int64) (uint32, error) {
+func (p *process) HasBatch(offset int64, crc uint32) (bool, error) {
 	defer p.world.lock()()
-	return uint32(p.records[offset].time), nil
+	return uint32(p.records[offset].time) == crc, nil
 }
 
 func (p *process) Export(from int64) (leader.Export, error) {

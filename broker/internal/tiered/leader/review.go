@@ -88,8 +88,9 @@ func (s *Session) checkSameLog(state *plan.State) error {
 		}
 		same := remote.EpochAt(remote.End) != s.epoch
 		if state.Lineage.Has(remote) {
-			crc, err := s.log.BatchCRC(remote.End)
-			if same = remote.LastBatchCRC == 0 || crc == remote.LastBatchCRC; err != nil || same {
+			has, err := s.log.HasBatch(remote.End, remote.LastBatchCRC)
+			same = has || remote.LastBatchCRC == 0
+			if err != nil || same {
 				return err
 			}
 		}

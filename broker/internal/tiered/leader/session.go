@@ -25,9 +25,9 @@ type Log interface {
 	Local(context.Context) (plan.Local, error)
 	// MoveStart raises the log start offset.
 	MoveStart(offset int64) error
-	// Export and BatchCRC are those of log.Log.
+	// Export and HasBatch are those of log.Log.
 	Export(from int64) (Export, error)
-	BatchCRC(offset int64) (uint32, error)
+	HasBatch(offset int64, crc uint32) (bool, error)
 }
 
 // Export is a *log.Export.

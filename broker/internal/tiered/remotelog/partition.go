@@ -139,8 +139,10 @@ func (p *partition) Export(from int64) (leader.Export, error) {
 	return x, nil
 }
 
-// BatchCRC implements leader.Log.
-func (p *partition) BatchCRC(offset int64) (uint32, error) { return p.replica.Log.BatchCRC(offset) }
+// HasBatch implements leader.Log.
+func (p *partition) HasBatch(offset int64, crc uint32) (bool, error) {
+	return p.replica.Log.HasBatch(offset, crc)
+}
 
 // Local implements leader.Log.
 func (p *partition) Local(ctx context.Context) (plan.Local, error) {
