@@ -1,9 +1,13 @@
 package fetch
 
 import (
+	"io"
+
 	"github.com/twmb/franz-go/pkg/kerr"
 
 	"gregor/internal/protocol/topickey"
+	"gregor/log"
+	"gregor/log/batch"
 )
 
 // readForConsumer reads a partition up to the high watermark or the last stable offset of the local replica.
@@ -33,6 +37,28 @@ func (f *fetch) readForConsumer(p *partitionFetch) error {
 	if p.exhausted && p.emptyBatch == nil {
 		f.endAtFetchOffset(p)
 		f.withholdFalseEnd(p)
+	}
+	return nil
+}
+
+// leaveOutTrimmed keeps a consumer from getting the records below the log start, which the batch that holds it has
+// until they are erased, and in tiered storage for longer. That batch is then cut in memory, and sent alone.
+func (p *partitionFetch) leaveOutTrimmed() error {
+	s := &p.slice
+	if p.forFollower() || s.Size == 0 || s.Size < s.FirstBatch || s.Offset >= p.logStart {
+		return nil
+	}
+	stored := make([]byte, s.FirstBatch)
+	if _, err := io.ReadFull(io.NewSectionReader(s.File, s.Pos, int64(s.FirstBatch)), stored); err != nil {
+		return err
+	}
+	if batch.Verify(stored) != nil {
+		return nil // a new checksum would hide the damage from the client
+	}
+	// Compaction may have left no later record in it. Not every client can be sent an empty batch.
+	if kept, cut, _ := batch.CutBelow(stored, p.logStart); cut && len(kept) > batch.HeaderSize {
+		s.Release()
+		p.slice, p.copied = log.Slice{Size: len(kept), Older: true}, kept // waiting would not lengthen it
 	}
 	return nil
 }

@@ -3,6 +3,7 @@
 //   - A response consists of ranges of segment files, cut at the limits of the request. The first partition with data
 //     returns at least one whole batch (KIP-74). Partitions are served in request order, or in session order.
 //   - The records, watermarks and aborted transactions of a partition come from one read (log.Log.Fetch).
+//   - A consumer gets the batch that holds the log start without its trimmed records.
 //   - A partition whose records cannot be sent yet never looks like a gap or like its end (withheld.go).
 //   - When the responses in flight hold as many files open as they may, a response copies small ranges into memory
 //     and ends at the first large one.

@@ -183,9 +183,12 @@ func (f *fetch) readRecords(p *partitionFetch, maxBytes int) error {
 	if err == nil {
 		err = f.orderAborted(p)
 	}
+	if err == nil {
+		err = p.leaveOutTrimmed()
+	}
 	if from < l.LocalStart() {
 		err = f.settleRemote(p, err)
-	} else if short && err == nil {
+	} else if short && err == nil && p.copied == nil {
 		f.giveUpFile(p)
 	}
 	if err == nil && p.size() == 0 {
