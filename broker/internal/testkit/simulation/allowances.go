@@ -69,6 +69,7 @@ type allowances struct {
 	delay          time.Duration
 	unclean        bool // the controller may hold unclean elections by itself
 	unsynced       bool // records are acknowledged before they are synced
+	keepsFiles     bool // deleted files stay for longer than by default
 	// risks are the causes for which records may have been lost since the last audit, and everAtRisk says that there
 	// has been one.
 	risks      risk
@@ -114,6 +115,8 @@ func (a *allowances) note(key, value string) {
 		a.unsynced = true
 	case key == uncleanElection && value == "true":
 		a.unclean = true
+	case key == "file.delete.delay.ms" && number > time.Minute.Milliseconds():
+		a.keepsFiles = true
 	}
 }
 
@@ -132,6 +135,12 @@ func (a *allowances) largestValues() int {
 	a.mu.Lock()
 	defer a.mu.Unlock()
 	return int(a.segmentBytes - a.segmentBytes/50 - overhead)
+}
+
+func (a *allowances) keepsDeletedFiles() bool {
+	a.mu.Lock()
+	defer a.mu.Unlock()
+	return a.keepsFiles
 }
 
 func (a *allowances) shortestDelay() time.Duration {

@@ -30,6 +30,7 @@ type drawnRun struct {
 	draw       *draw
 	watermarks *watermarks
 	created    int // counts the topics
+	deleted    []*drawnTopic
 	active     []activeFault
 	// unfinished completes the actions whose outcome a fault has left open.
 	unfinished []func()
@@ -434,4 +435,5 @@ func (r *drawnRun) checkAtTheEnd() {
 		}
 	}
 	r.awaitStored(everything)
+	r.awaitErased()
 }

@@ -158,6 +158,7 @@ func (r *drawnRun) recreateTopic(t *drawnTopic) {
 	r.mu.Lock()
 	r.live = slices.DeleteFunc(r.live, func(other *drawnTopic) bool { return other == t })
 	r.mu.Unlock()
+	r.deleted = append(r.deleted, t)
 	r.journal.printf("delete %s", t.name)
 	req := kafkatest.DeleteTopicsRequest(t.name)
 	code := func(resp *kmsg.DeleteTopicsResponse) int16 { return resp.Topics[0].ErrorCode }

@@ -1,0 +1,135 @@
+package simulation
+
+import (
+	"bytes"
+	"encoding/binary"
+	"errors"
+	"fmt"
+	"path/filepath"
+	"slices"
+	"strings"
+	"time"
+
+	"gregor/internal/problem"
+	"gregor/log"
+	"gregor/log/batch"
+)
+
+const (
+	// erasureTime is the five minutes of the manual, and a minute for the copies at the smallest drawn budget.
+	erasureTime = 6 * time.Minute
+	// searchPause keeps the searches few, since each reads all files.
+	searchPause = 30 * time.Second
+)
+
+// ErrNotErased is the violation of a record that is still on a disk when the manual says that it is gone.
+var ErrNotErased = errors.New("a deleted record is still on a disk")
+
+// erasedRecord says where the name of a record must not be found.
+type erasedRecord struct {
+	topic   *drawnTopic
+	deleted bool // with its topic, rather than by a trim
+}
+
+// awaitErased searches every disk for the records of deleted topics and for trimmed ones. It needs a whole cluster.
+func (r *drawnRun) awaitErased() {
+	erased := r.erasedRecords()
+	for began := time.Now(); len(erased) > 0; {
+		err := r.searchDisks(erased)
+		if err == nil {
+			return
+		}
+		if time.Since(began) >= erasureTime {
+			if !r.erasureMayWait() {
+				r.check(err)
+			}
+			return
+		}
+		if !r.sleep(searchPause) {
+			return
+		}
+	}
+}
+
+// erasedRecords returns the records that must be gone, by their names.
+func (r *drawnRun) erasedRecords() map[string]erasedRecord {
+	erased := map[string]erasedRecord{}
+	for _, t := range slices.Concat(r.live, r.deleted) {
+		deleted := !slices.Contains(r.live, t)
+		for _, h := range t.histories() {
+			h.mu.Lock()
+			for _, e := range h.entries {
+				// A retry may have stored the record again above the trim. And after a restart, a replica leaves it to
+				// retention if that would have deleted it too.
+				expired := h.allowed.deletes(e.sent, h.bytes-e.bytesBefore+h.repeatedBytes)
+				if deleted || (e.trimmed && !e.repeatable && !expired) {
+					erased[fmt.Sprint(h.name, " ", e.number)] = erasedRecord{topic: t, deleted: deleted}
+				}
+			}
+			h.mu.Unlock()
+		}
+	}
+	return erased
+}
+
+func (r *drawnRun) searchDisks(erased map[string]erasedRecord) error {
+	for _, n := range r.nodes {
+		for _, f := range r.files(n) {
+			for _, name := range namesIn(f.content) {
+				if e, found := erased[name]; found && !e.mayStayIn(f.path) {
+					return fmt.Errorf("%w: %s has record %q in %s", ErrNotErased, n.name(), name, f.path)
+				}
+			}
+		}
+	}
+	return nil
+}
+
+// mayStayIn reports whether the manual lists a file among the other copies of the record.
+func (e erasedRecord) mayStayIn(path string) bool {
+	dir := filepath.Base(filepath.Dir(path))
+	if target := e.topic.settings[deliverTo]; target != "" {
+		if strings.HasPrefix(dir, target+"-") || filepath.Base(path) == commitLogName {
+			return true
+		}
+	}
+	if filepath.Ext(path) == ".deleted" || strings.HasSuffix(dir, "-delete") {
+		return e.topic.allowed.keepsDeletedFiles()
+	}
+	_, isSetAside := log.KeptKindOf(filepath.Base(path))
+	return !e.deleted && (isSetAside || strings.HasSuffix(dir, "-stray"))
+}
+
+// erasureMayWait reports whether health says that erasing waits, for a reason that the run explains.
+func (r *drawnRun) erasureMayWait() bool {
+	problems, _ := r.problems() // without them, nothing excuses it
+	return slices.ContainsFunc(problems, func(p problem.Problem) bool {
+		return p.Kind == problem.RetentionStalled && r.explains(p)
+	})
+}
+
+// namesIn returns the names of the records anywhere in a file, including those in compressed batches.
+func namesIn(content []byte) (names []string) {
+	key := append(binary.AppendVarint(nil, int64(len(nameHeader))), nameHeader...)
+	for _, after := range bytes.Split(content, key)[1:] {
+		if size, n := binary.Varint(after); n > 0 && size > 0 && size <= int64(len(after)-n) {
+			names = append(names, string(after[n:][:size]))
+		}
+	}
+	var reader batch.Reader
+	defer reader.Release()
+	for b := content; len(b) > batch.HeaderSize; b = b[1:] {
+		if b[batch.MagicPos] != 2 || int64(binary.BigEndian.Uint32(b[batch.LengthPos:])) > int64(len(b)) {
+			continue
+		}
+		if e, err := batch.ReadEntry(b); err != nil || e.Codec == batch.None || batch.Verify(b) != nil {
+			continue
+		}
+		_ = reader.Reset(b, 0) // after an error it has no records
+		for record := (batch.Record{}); reader.Next(&record); {
+			name, _ := record.Headers.Lookup(nameHeader)
+			names = append(names, string(name))
+		}
+	}
+	return names
+}
