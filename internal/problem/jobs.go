@@ -14,9 +14,9 @@ var (
 		Name: "archive_stalled", Impact: WorkStalled, Page: "reference/archive.md#when-the-archive-fails",
 	}
 
-	// RetentionStalled means that old segments cannot be deleted.
+	// RetentionStalled means that old segments cannot be deleted, or that trimmed records cannot be erased in time.
 	// Symptom: disks.
-	// Fix: check the disk and its permissions.
+	// Fix: check the disk and its permissions, or end what the problem says that erasing waits for.
 	RetentionStalled = Kind{
 		Name: "retention_stalled", Impact: WorkStalled, Page: "operations/data-directories.md#when-a-disk-fills-up",
 	}

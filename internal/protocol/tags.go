@@ -53,6 +53,11 @@ const (
 // have expired. It is sent only with records from below that offset.
 const ExpiredBelowTag = 0x6774
 
+// TrimmedBelowTag has, in a partition of a Fetch response to a follower, the int64 offset of the last DeleteRecords. It
+// tells a log start that a trim has moved from one that retention has moved. It is sent at the beginning of a session,
+// and until the follower has that start.
+const TrimmedBelowTag = 0x6775
+
 // SkipsTag has the byte 1 in a partition of a ListOffsets request. If the log has skipped offsets, that partition of the
 // response has them under the same tag; see skipped.Ranges.Encode.
 const SkipsTag = 0x6773

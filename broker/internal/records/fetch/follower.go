@@ -28,6 +28,10 @@ type followerState struct {
 	syncWatch  logWatch // for a durable end above the fetch offset of such a follower
 	// expiredBelow is the value of protocol.ExpiredBelowTag, or 0.
 	expiredBelow int64
+	// toldStart is the log start in the session's last response, or -1.
+	toldStart int64
+	// trimmedBelow is the value of protocol.TrimmedBelowTag, or 0.
+	trimmedBelow int64
 }
 
 // readOffset returns the offset that the records of p are read from.
@@ -68,6 +72,9 @@ func (f *fetch) readForFollower(i int) error {
 	// The log start is taken before the records, so that it is not above them: Kafka stops following a partition
 	// whose log start it cannot adopt.
 	state.seenStart = l.StartOffset()
+	if below := l.TrimmedBelow(); below > min(state.toldStart, p.LogStartOffset) {
+		state.trimmedBelow = below
+	}
 	if err := p.checkDivergence(); err != nil {
 		return err
 	}
@@ -142,6 +149,7 @@ func (f *fetch) followerState(i int) *followerState {
 	}
 	state.highWatch.fetch, state.syncWatch.fetch = f, f
 	toldHigh, toldStart := f.session.Told(i)
+	state.toldStart = toldStart
 	if toldStart < 0 {
 		toldStart = p.partition.Log.StartOffset()
 	}

@@ -189,8 +189,8 @@ func (e *encoder) appendAborted(b []byte, f *partitionFetch) []byte {
 	return b
 }
 
-// partTags writes the tagged fields of a partition. It has at most one: the diverging epoch, with an error the
-// current leader, or with old records for a follower the offset below which producers have expired.
+// partTags writes the tagged fields of a partition: the diverging epoch, with an error the current leader, or else
+// those for a follower.
 func (e *encoder) partTags(f *partitionFetch) {
 	b := e.p.Buf
 	switch {
@@ -206,11 +206,25 @@ func (e *encoder) partTags(f *partitionFetch) {
 		b = append(b, 1, tag, size)
 		b = kbin.AppendInt32(b, f.endEpoch)
 		b = kbin.AppendInt64(b, f.endOffset)
-	case f.followed.expiredBelow > 0 && f.size() > 0:
-		e.p.Buf = appendTag(append(b, 1), protocol.ExpiredBelowTag, kbin.AppendInt64(nil, f.followed.expiredBelow))
+	default:
+		e.p.Buf = appendFollowerTags(b, f)
 		return
 	}
-	e.p.Buf = append(b, 0) // no tags, in the field or else in the partition
+	e.p.Buf = append(b, 0) // no tags in the field
+}
+
+func appendFollowerTags(b []byte, f *partitionFetch) []byte {
+	count := len(b)
+	b = append(b, 0)
+	if below := f.followed.expiredBelow; below > 0 && f.size() > 0 {
+		b[count]++
+		b = appendTag(b, protocol.ExpiredBelowTag, kbin.AppendInt64(nil, below))
+	}
+	if below := f.followed.trimmedBelow; below > 0 {
+		b[count]++
+		b = appendTag(b, protocol.TrimmedBelowTag, kbin.AppendInt64(nil, below))
+	}
+	return b
 }
 
 // responseTags ends the response with its tagged fields.

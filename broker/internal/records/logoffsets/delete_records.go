@@ -113,6 +113,7 @@ func (h *Handler) deleteRecords(req api.Request, deletions []recordDeletion, res
 		}
 		h.BeforeDelete(d.partition)
 		before := d.partition.Log.StartOffset()
+		d.partition.Log.NoteTrim(d.start) // first, so that no follower gets the new start without it
 		if err := d.partition.Log.MoveStart(d.start); err != nil {
 			d.setError(err)
 			continue

@@ -12,6 +12,7 @@ import (
 
 	"gregor/broker/internal/replication/fetchclient"
 	"gregor/internal/limits/backoff"
+	"gregor/internal/protocol"
 	"gregor/log"
 	"gregor/log/batch"
 	"gregor/log/diskroom"
@@ -181,7 +182,7 @@ func (c *copier) step(ctx context.Context) (done bool, err error) {
 		return false, nil
 	}
 	c.committed = max(c.committed, r.HighWatermark)
-	c.expired = expiredBelow(r)
+	c.expired = taggedOffset(r, protocol.ExpiredBelowTag)
 	c.original.leaderHigh.Store(r.HighWatermark)
 	if err := c.store(r.RecordBatches, r.HighWatermark); err != nil {
 		return false, err

@@ -46,12 +46,13 @@ func (f *fetcher) handleResponse(ctx context.Context, resp *kmsg.FetchResponse) 
 			default:
 				if err := f.checkLeaderStart(ctx, p, r.LogStartOffset); err == nil {
 					p.leaderStart = r.LogStartOffset
+					p.Log.NoteTrim(taggedOffset(r, protocol.TrimmedBelowTag))
 					p.Log.CompareStart(r.LogStartOffset, r.HighWatermark)
 				} else if !errors.Is(err, errLeaderCannotTier) {
 					return err
 				}
 				p.leaderHigh.Store(r.HighWatermark)
-				p.follower.ExpireProducersBelow(expiredBelow(r))
+				p.follower.ExpireProducersBelow(taggedOffset(r, protocol.ExpiredBelowTag))
 				p.answeredOn = f.connection
 				backlog = backlog || p.isAhead() && len(r.RecordBatches) > 0
 				writes = append(writes, write{
@@ -76,9 +77,9 @@ func (f *fetcher) handleResponse(ctx context.Context, resp *kmsg.FetchResponse) 
 	return f.returnToRange(ctx, outOfRange)
 }
 
-// expiredBelow returns the value of protocol.ExpiredBelowTag. It is 0 from Apache Kafka.
-func expiredBelow(r *kmsg.FetchResponseTopicPartition) int64 {
-	if value := protocol.Tagged(&r.UnknownTags, protocol.ExpiredBelowTag); len(value) == 8 {
+// taggedOffset returns the offset under one of gregor's tags. It is 0 from Apache Kafka.
+func taggedOffset(r *kmsg.FetchResponseTopicPartition, tag uint32) int64 {
+	if value := protocol.Tagged(&r.UnknownTags, tag); len(value) == 8 {
 		return int64(binary.BigEndian.Uint64(value))
 	}
 	return 0

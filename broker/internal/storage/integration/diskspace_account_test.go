@@ -228,24 +228,6 @@ func TestEachRewriteMakesRoomForTheNext(t *testing.T) {
 	})
 }
 
-func TestSmallTrimsCopyASegmentOnce(t *testing.T) {
-	onVirtualTime(t, func(t testing.TB) {
-		f := &fixture{disk: newDiskOf(1000 * percent), dir: t.TempDir()}
-		f.start(t)
-		f.fillForTrim("a", 100, 60)
-		for before := 1; before <= 4; before++ {
-			f.trim("a", before)
-			elapse(3 * time.Minute)
-		}
-		f.wantLog(1, "trimmed records removed")
-		f.trim("a", 60) // frees more than the copy writes
-		elapse(erasedAfterDeletion)
-		if f.wantLog(2, "trimmed records removed"); !f.erased("a") {
-			t.Error("the trimmed records are still on the disk")
-		}
-	})
-}
-
 func TestRewritesFreeADiskThatRejectsProducers(t *testing.T) {
 	for name, free := range map[string]func(*fixture){
 		"trim":       func(f *fixture) { f.trim("a", 29) },

@@ -5,7 +5,7 @@
 //   - policies.mu: whether retention and compaction are paused
 //   - checks.mu: the time of the next retention check, and the failures of the last
 //   - schedules.mu: the latest runs of gregor.retention.schedule
-//   - trims.mu: the partitions whose log starts have moved lately
+//   - trims.mu: the partitions that may have records below their log starts
 //   - cleaner.mu: which partitions are being compacted or have failed, and the counters
 //
 // Goroutines, all ended by [Manager.Stop]:

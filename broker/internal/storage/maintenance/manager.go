@@ -70,7 +70,9 @@ func New(
 		sweepDue:      sweepDue,
 		trims: trims{
 			changed: newSignal(), visitNow: make(request), job: supervisor.Job(trimSpec()), supervisor: supervisor,
-			all: make(map[*replica.Partition]*trimmed),
+			all:     make(map[*replica.Partition]*trimmed),
+			settled: make(map[*replica.Partition]logStart),
+			budgets: make(map[string]*copyBudget),
 		},
 		started: make(chan struct{}),
 		cleaner: &cleaner{

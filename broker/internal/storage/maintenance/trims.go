@@ -3,6 +3,7 @@ package maintenance
 import (
 	"cmp"
 	"context"
+	"errors"
 	"fmt"
 	"maps"
 	"slices"
@@ -13,86 +14,100 @@ import (
 	"gregor/broker/internal/replication/replica"
 	"gregor/internal/config/systemtopic"
 	"gregor/internal/files/spare"
-	"gregor/internal/invariants"
 	"gregor/log"
 	"gregor/log/diskroom"
 )
 
-// Retention deletes whole segments, so a trim that ends inside one leaves records there. If that is the active segment,
-// as after a trim to the end, it is closed. Should it hold later records too, the next visit writes it again without
-// the trimmed ones, unless further trims have passed it. So a partition is rolled at most once in visitInterval however
-// often it is trimmed. A segment is copied a second time only if that frees more than it writes, or costs very little.
+// Retention deletes whole segments, so a trim that ends inside one leaves records there. Records below the log start in
+// a segment's file are work that is due, so a restart forgets nothing. A visit closes that segment if it is the active
+// one. If the next visit finds the start still in it, it is written again without them (trim_copies.go). So however
+// often a partition is trimmed, it is rolled at most once in visitInterval, and copied at most once in two.
 //
-// A copy waits until the disk can spare its room. One that frees more than it writes is made at once if the disk
-// is short of room, since it may not fit later, and before any record is deleted early.
+// A copy that frees more than it writes is made at once if the disk is short of room, since it may not fit later, and
+// before any record is deleted early.
 
 const (
 	// trimDelay lets the trims of many partitions share a round.
 	trimDelay = 5 * time.Second
 	// visitInterval is the least time between two visits of a partition.
 	visitInterval = time.Minute
-	// maxRemainder is how much may be copied of a segment that was closed already, once trims have paused. That covers
-	// a trim to the end which a roll or a restart has overtaken.
-	maxRemainder = 16 << 20
-	// smallRemainder is how much may be copied again and again.
-	smallRemainder = 256 << 10
+	// copyPatience is how long after the first visit a copy may wait, apart from the budget. Of the five minutes that
+	// the manual promises, the rest is for that visit, and for erasing the old file and the commit log.
+	copyPatience = 2 * time.Minute
 	// maxHurried is how many visits may come before an early deletion.
 	maxHurried = 100
-	noSegment  = -1
 )
 
-// trims has the partitions whose log starts have moved lately.
+// trims has the partitions that may have records below their log starts.
 type trims struct {
 	changed    signal
 	visitNow   request
 	job        *jobs.Job
 	supervisor *jobs.Supervisor
 
+	// These belong to the goroutine of runTrims. settled has where each log started when a visit found nothing to do,
+	// which only saves reading its files again.
+	settled map[*replica.Partition]logStart
+	budgets map[string]*copyBudget // by log directory
+
 	mu  sync.Mutex
 	all map[*replica.Partition]*trimmed
 }
 
+// logStart is all that the result of a visit depends on.
+type logStart struct {
+	segment              log.SegmentID
+	offset, trimmedBelow int64
+}
+
+func logStartOf(p *replica.Partition) logStart {
+	start := p.Log.StartOffset()
+	return logStart{segment: p.Log.SegmentAt(start), offset: start, trimmedBelow: p.Log.TrimmedBelow()}
+}
+
 // trimmed is the state of one such partition.
 type trimmed struct {
-	due time.Time // of the next visit
-	// noticed says that the start may have moved since the last visit began.
-	noticed bool
-	// hurried says that records are about to be deleted early for the space that the next visit can free.
-	hurried bool
-	// start is the log start offset at the last visit, or -1.
-	start int64
-	// wasActive is the base offset of the segment that was active when the log start moved into it, or noSegment.
-	wasActive int64
-	// waiting reports that the copy does not fit on the disk. It is nil otherwise.
-	waiting *jobs.Job
+	partition *replica.Partition
+
+	// Guarded by trims.mu.
+	due     time.Time // of the next visit
+	start   int64     // the log start offset at the last visit, or -1
+	hurried bool      // records are about to be deleted early for the space that the next visit can free
+
+	// The rest belongs to the goroutine of runTrims. segment is what the last visit has found, and since is when one
+	// first found records to erase in it, or zero.
+	segment log.TrimmedSegment
+	since   time.Time
+	urgent  bool
+	queued  *queuedCopy // nil unless its copy is due
+	failing *jobs.Job   // nil unless its records cannot be erased
 }
 
 func trimSpec() jobs.Spec {
 	spec := retentionSpec()
 	spec.Symptom = "trimmed records cannot be removed from their segments"
-	spec.Stall = time.Hour // the copy of a segment takes turns on the disk
+	spec.Fix = "end what the copy waits for, or else " + jobs.FixDisk
 	return spec
 }
 
 // StartMoved has the records below the log start of p removed from the disk soon. It does not block.
 func (m *Manager) StartMoved(p *replica.Partition) {
 	ts := &m.trims
-	holder, active := p.Log.SegmentAt(p.Log.StartOffset()), p.Log.SegmentAt(p.Log.EndOffset())
 	ts.mu.Lock()
 	defer ts.mu.Unlock()
-	t := ts.all[p]
-	if t == nil {
-		t = &trimmed{due: time.Now().Add(trimDelay), start: -1, wasActive: noSegment}
-		ts.all[p] = t
-		ts.changed.notify()
-	}
-	t.noticed = true
+	t := ts.watch(p)
 	if p.Log.Room().RejectsProducers() && t.start != p.Log.StartOffset() {
 		t.due = time.Now()
 	}
-	if holder == active {
-		t.wasActive = active.Base()
+}
+
+// watch returns the state of p. trims.mu must be held.
+func (ts *trims) watch(p *replica.Partition) *trimmed {
+	if ts.all[p] == nil {
+		ts.all[p] = &trimmed{partition: p, due: time.Now().Add(trimDelay), start: -1}
+		ts.changed.notify()
 	}
+	return ts.all[p]
 }
 
 // noticeTrim is StartMoved for a log whose start lies inside a segment.
@@ -114,93 +129,28 @@ func (m *Manager) hurryTrims(partitions []*replica.Partition, needed int64) (fou
 	}
 	largestFirst := func(a, b *replica.Partition) int { return cmp.Compare(frees[b], frees[a]) }
 	sorted := slices.SortedFunc(maps.Keys(frees), largestFirst)
+	m.trims.mu.Lock()
+	defer m.trims.mu.Unlock()
 	for _, p := range sorted[:min(len(sorted), maxHurried)] { // more than are needed, because a copy may not fit
-		m.StartMoved(p)
-		m.trims.mu.Lock()
-		if t := m.trims.all[p]; t != nil {
-			t.due, t.noticed, t.hurried = time.Now(), true, true
-			found = true
-		}
-		m.trims.mu.Unlock()
+		t := m.trims.watch(p)
+		t.due, t.hurried = time.Now(), true
 	}
-	return found
+	return len(sorted) > 0
 }
 
-// visit is one look at a partition.
-type visit struct {
-	partition *replica.Partition
-	before    trimmed
-	start     int64
-	// again says that the partition needs another visit, even if its start stays.
-	again bool
-	// shortage is the error of a copy that does not fit.
-	shortage error
-}
-
-// pause is pauseAfter, unless an early deletion waits for the visit.
-func (v *visit) pause(ctx context.Context, took time.Duration) bool {
-	if v.before.hurried {
-		return ctx.Err() == nil
-	}
-	return pauseAfter(ctx, v.partition, took)
-}
-
-// takeDue begins the visits that are due.
-func (ts *trims) takeDue() (visits []*visit) {
-	ts.mu.Lock()
-	defer ts.mu.Unlock()
-	now := time.Now()
-	for p, t := range ts.all {
-		switch {
-		case now.Before(t.due):
-		case !t.noticed || gone(p):
-			t.endWait()
-			delete(ts.all, p)
-		default:
-			v := &visit{partition: p, before: *t, start: p.Log.StartOffset()}
-			visits = append(visits, v)
-			t.due, t.noticed, t.hurried, t.start = now.Add(visitInterval), false, false, v.start
-		}
-	}
-	return visits
-}
-
-// finish ends visits, and reports whether any partition is left to watch.
-func (ts *trims) finish(visits []*visit) bool {
-	ts.mu.Lock()
-	defer ts.mu.Unlock()
-	for _, v := range visits {
-		t := ts.all[v.partition]
-		t.noticed = t.noticed || v.again
-		if v.shortage == nil {
-			t.endWait()
-			continue
-		}
-		p := v.partition
-		if t.waiting == nil {
-			t.waiting = ts.supervisor.Job(trimSpec(), "topic", p.Topic.Name, "partition", p.Index)
-			t.waiting.Moot = func() bool { return gone(p) }
-		}
-		t.waiting.Report(v.shortage)
-	}
-	return len(ts.all) > 0
-}
-
-func (t *trimmed) endWait() {
-	if t.waiting != nil {
-		t.waiting.Report(nil)
-		t.waiting = nil
-	}
-}
-
-// runTrims visits the trimmed partitions until ctx ends. It sleeps while there are none.
+// runTrims visits the trimmed partitions until ctx ends.
 func (m *Manager) runTrims(ctx context.Context) {
+	search := time.NewTicker(visitInterval)
+	defer search.Stop()
 	var next <-chan time.Time // nil while there are none
 	for {
 		var awaited chan struct{}
 		select {
 		case <-ctx.Done():
 			return
+		case <-search.C:
+			m.searchTrims(ctx)
+			continue
 		case <-m.trims.changed:
 			if next == nil {
 				next = time.After(trimDelay)
@@ -209,12 +159,13 @@ func (m *Manager) runTrims(ctx context.Context) {
 		case <-next:
 		case awaited = <-m.trims.visitNow:
 		}
-		visits := m.trims.takeDue()
+		next = time.After(trimDelay)
+		visits, watched := m.trims.takeDue()
 		if len(visits) > 0 {
 			_ = m.trims.job.Do(ctx, func(ctx context.Context) error { return m.visitAll(ctx, visits) })
 		}
-		next = time.After(trimDelay)
-		if !m.trims.finish(visits) {
+		m.copyQueued(ctx, watched)
+		if len(watched) == 0 {
 			next = nil
 			m.trims.job.Forget() // a partition that still fails is not dropped
 		}
@@ -224,118 +175,150 @@ func (m *Manager) runTrims(ctx context.Context) {
 	}
 }
 
-// visitAll rolls and deletes first, so that these quick steps wait for no copy.
-func (m *Manager) visitAll(ctx context.Context, visits []*visit) error {
-	failures := map[*replica.Partition]error{}
+// searchTrims finds the trims that nobody has announced, such as those of a replica that was opened after the last
+// retention check. Like that check, it waits for log.initial.task.delay.ms.
+func (m *Manager) searchTrims(ctx context.Context) {
+	maps.DeleteFunc(m.trims.settled, func(p *replica.Partition, at logStart) bool { return gone(p) || at != logStartOf(p) })
+	if m.retentionBegun.Load() {
+		forEachLog(ctx, m.catalog, m.noticeTrim)
+	}
+}
+
+// visit is one look at a partition.
+type visit struct {
+	*trimmed
+	at      logStart
+	hurried bool
+}
+
+// takeDue begins the visits that are due, and also returns all partitions that are left to watch.
+func (ts *trims) takeDue() (visits []visit, watched []*trimmed) {
+	ts.mu.Lock()
+	defer ts.mu.Unlock()
+	now := time.Now()
+	for p, t := range ts.all {
+		if !now.Before(t.due) {
+			at := logStartOf(p)
+			if gone(p) || (at == ts.settled[p] && !t.hurried) {
+				t.endFailure()
+				delete(ts.all, p)
+				continue
+			}
+			visits = append(visits, visit{trimmed: t, at: at, hurried: t.hurried})
+			t.due, t.start, t.hurried = now.Add(visitInterval), at.offset, false
+		}
+		watched = append(watched, t)
+	}
+	return visits, watched
+}
+
+// visitAll rolls and deletes. These quick steps come before the copies of their round.
+func (m *Manager) visitAll(ctx context.Context, visits []visit) error {
 	var due []expiry
-	var copies []*visit
 	for _, v := range visits {
 		began, p := time.Now(), v.partition
-		needsCopy, err := v.examine()
-		if err != nil {
-			failures[p] = err
-		}
-		if needsCopy {
-			copies = append(copies, v)
+		if err := m.examine(v); err != nil {
+			m.trims.report(v.trimmed, err)
 		}
 		if segments, _ := p.Log.SizeBelow(p.Log.StartOffset()); segments > 0 {
 			due = append(due, expiry{partition: p, due: true})
+			delete(m.trims.settled, p) // the next visit sees whether they are gone
 		}
 		m.trims.job.Progress()
-		if v.again && !v.pause(ctx, time.Since(began)) {
+		if v.segment.Active && !v.hurried && !pauseAfter(ctx, p, time.Since(began)) {
 			return nil
 		}
 	}
+	failures := map[*replica.Partition]error{}
 	m.deleteAll(ctx, due, failures)
 	if len(due) > 0 {
 		m.sweepDue.notify()
 	}
-	m.dropTrimmed(ctx, copies, failures)
-	for _, v := range visits {
-		if err := failures[v.partition]; err != nil {
-			v.again = !interrupted(err)
-		}
-	}
 	return firstFailure(failures)
 }
 
-// examine closes an active segment with trimmed records, and reports whether a closed one is to be written again.
-func (v *visit) examine() (needsCopy bool, err error) {
+// examine closes an active segment with trimmed records, or queues the copy of a closed one.
+func (m *Manager) examine(v visit) error {
 	p := v.partition
-	if err := p.Log.Err(); err != nil || systemtopic.Named(p.Topic.Name) != nil {
-		return false, err
+	if err := p.Log.Err(); err != nil {
+		return err
 	}
 	s, found, err := p.Log.Trimmed()
-	if !found {
-		return false, err
+	if err != nil {
+		return err
 	}
 	room := p.Log.Room()
-	isShort := room.RejectsProducers() || room.Available(diskroom.Replacement) < s.TrimmedBytes+s.KeptBytes
-	urgent := pays(s) && s.KeptBytes > 0 && (v.before.hurried || isShort)
-	if s.Active {
-		v.again = true
-		err := spare.Use(logDirOf(p), func() error { return p.Log.Roll(s.Base) })
-		return urgent && err == nil, err
+	needsRoom := pays(s) && (v.hurried || room.RejectsProducers())
+	if !found || systemtopic.Named(p.Topic.Name) != nil || (!needsRoom && m.leftToRetention(p, s)) {
+		v.finish()
+		if unproven, _ := p.Log.StartUnproven(); !unproven {
+			m.trims.settled[p] = v.at
+		}
+		return nil
 	}
-	mayRepeat := !s.Rewritten || pays(s) || s.KeptBytes <= invariants.Threshold[int64]("trim-remainder", smallRemainder, 256)
-	isCheap := s.KeptBytes <= invariants.Threshold[int64]("trim-remainder", maxRemainder, 16<<10)
-	v.again = urgent || s.Base == v.before.wasActive || (mayRepeat && isCheap)
-	return urgent || (v.again && v.worthCopying(s)), nil
+	seenBefore := !v.since.IsZero() && v.segment.Base == s.Base
+	if !seenBefore {
+		v.finish() // later trims have passed the segment of the last visit
+		v.since = time.Now()
+	}
+	v.segment = s
+	mayNotFitLater := pays(s) && room.Available(diskroom.Replacement) < s.TrimmedBytes+s.KeptBytes
+	v.urgent = s.KeptBytes > 0 && (needsRoom || mayNotFitLater)
+	if s.Active {
+		if err := spare.Use(logDirOf(p), func() error { return p.Log.Roll(s.Base) }); err != nil {
+			return fmt.Errorf("closing the segment with offset %d: %w", v.at.offset, err)
+		}
+	}
+	if v.urgent || seenBefore {
+		return m.trims.queue(v.trimmed)
+	}
+	return nil
 }
 
 // pays reports whether removing the trimmed records of s frees at least as much as it writes.
 func pays(s log.TrimmedSegment) bool { return s.TrimmedBytes >= s.KeptBytes }
 
-// worthCopying leaves a segment alone that the next trims may pass anyway.
-func (v *visit) worthCopying(s log.TrimmedSegment) bool {
-	visitedBefore := v.before.start >= 0
-	return visitedBefore && (s.Base == v.before.wasActive || v.start == v.before.start)
+// leftToRetention reports whether s needs a copy only because retention has deleted a segment elsewhere, which ended at
+// another offset: on the leader, in the remote store or at the source of a mirror. It is then deleted as a whole, when
+// retention has passed it. That is the case if nothing shows a trim, and retention keeps none of the records either.
+func (m *Manager) leftToRetention(p *replica.Partition, s log.TrimmedSegment) bool {
+	conf := p.Topic.Config()
+	adoptsStarts := p.Leadership().Replicated() || conf.RemoteStorageEnable || conf.Mirror != ""
+	if s.Certain || s.KeptBytes == 0 || !adoptsStarts {
+		return false
+	}
+	limits := Limits(conf)
+	_, older := p.Log.SizeBelow(s.Base)
+	expired := limits.Ms >= 0 && s.NewestMs >= 0 && m.now().UnixMilli()-s.NewestMs > limits.Ms
+	overSize := limits.Bytes >= 0 && p.Log.Size()-older-s.TrimmedBytes >= limits.Bytes
+	return expired || overSize
 }
 
-// dropTrimmed writes segments again without their trimmed records. As for compaction, one checkpoint comes first.
-func (m *Manager) dropTrimmed(ctx context.Context, visits []*visit, failures map[*replica.Partition]error) {
-	if len(visits) == 0 {
+// finish notes that the records which the visits have found are gone, or need no copy.
+func (t *trimmed) finish() {
+	t.segment, t.since, t.queued = log.TrimmedSegment{}, time.Time{}, nil
+	t.endFailure()
+}
+
+// report tells health why the records of t are not erased. To wait for other work is normal until they are overdue.
+func (ts *trims) report(t *trimmed, err error) {
+	waits := errors.Is(err, log.ErrNotYet)
+	if interrupted(err) || (waits && time.Since(t.since) < copyPatience) {
 		return
 	}
-	for _, v := range visits {
-		if l := v.partition.Log; l.RecoveryPoint() < l.HighWatermark() {
-			_ = l.Flush() // a failure takes the log offline, which the copy then reports
-		}
+	if waits {
+		err = jobs.Lasting(err)
 	}
-	unstored := m.dirs.Checkpoint()
-	for _, v := range visits {
-		began, p := time.Now(), v.partition
-		done, err := false, unstored
-		if err == nil {
-			bound := min(p.Log.RecoveryPoint(), m.dirs.CheckpointedRecoveryPoint(p.ID()))
-			done, err = p.Log.DropTrimmed(ctx, v.start, bound)
-		}
-		if err != nil {
-			err = fmt.Errorf("removing the records below offset %d: %w", v.start, err)
-		}
-		if diskroom.Lacks(err) {
-			v.shortage = err
-		} else if err != nil {
-			failures[p] = cmp.Or(failures[p], err)
-		}
-		if done {
-			m.trims.copied(v)
-			m.sweepDue.notify()
-			m.logger.Info("trimmed records removed from their segment", "topic", p.Topic.Name, "partition", p.Index,
-				"log_start_offset", v.start)
-		}
-		m.trims.job.Progress()
-		if !v.pause(ctx, time.Since(began)) {
-			return
-		}
+	if p := t.partition; t.failing == nil {
+		t.failing = ts.supervisor.Job(trimSpec(), "topic", p.Topic.Name, "partition", p.Index)
+		t.failing.Moot = func() bool { return gone(p) }
 	}
+	t.failing.Report(err)
 }
 
-// copied notes that the segment has had the one copy that its size does not limit.
-func (ts *trims) copied(v *visit) {
-	ts.mu.Lock()
-	defer ts.mu.Unlock()
-	if t := ts.all[v.partition]; t.wasActive == v.before.wasActive {
-		t.wasActive = noSegment
+func (t *trimmed) endFailure() {
+	if t.failing != nil {
+		t.failing.Report(nil)
+		t.failing = nil
 	}
 }

@@ -73,7 +73,7 @@ func thresholds() []string {
 	return strings.Fields(`backup-merge backup-rewrite bulk-append coordinator-load copied-fetch fetch-ahead
 		follower-backlog full-sync group-compaction key-index large-sync loaded-share-fetch manifest-rewrite
 		offset-trust producer-snapshot raft-snapshot recovery-bound remote-metadata-pruning share-state-pruning
-		small-segment trim-remainder`)
+		small-segment trim-budget`)
 }
 
 func (d *draw) drawThresholds(random *rand.Rand) {
