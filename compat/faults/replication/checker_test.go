@@ -119,9 +119,9 @@ func TestChecksFindViolations(t *testing.T) {
 func TestCompareFindsDifferences(t *testing.T) {
 	a, b := storedBatch{data: []byte("a")}, storedBatch{data: []byte("b")}
 	p := partition{plainTopic, 0}
-	must(t, replica{a, b}.compare(replica{a, b}, p))
+	must(t, replica{a, b}.compare(replica{a, b}, p, 0))
 	for _, other := range []replica{{a}, {a, a}, {a, b, b}} {
-		if (replica{a, b}).compare(other, p) == nil {
+		if (replica{a, b}).compare(other, p, 0) == nil {
 			t.Errorf("%v is taken for an equal replica", other)
 		}
 	}

@@ -56,7 +56,8 @@
 //     has its whole log.
 //   - A flipped bit is repaired, and the replicas of a lost node are rebuilt on the others, also without an operator.
 //   - After a long absence, no replica serves a deleted key or an aborted record, or holds back a committed one.
-//   - Replicas are equal byte for byte; those of compacted and internal topics, record by record.
+//   - Replicas are equal byte for byte; those of compacted and internal topics, and the batch in which a trim ends,
+//     record by record.
 //   - No goroutines, sockets, deleted files or directories are left over.
 //
 // A failed run prints its seed, and where it kept its list of events and the brokers' logs and directories. Only the

@@ -8,6 +8,7 @@ import (
 	"hash/crc32"
 	"os"
 	"path/filepath"
+	"reflect"
 	"slices"
 
 	"github.com/twmb/franz-go/pkg/kgo"
@@ -108,9 +109,14 @@ func (r replica) records() (all []record) {
 	return all
 }
 
+func (b storedBatch) recordsFrom(start int64) []record {
+	return slices.DeleteFunc(replica{b}.records(), func(r record) bool { return r.offset < start })
+}
+
 // compare returns the first difference between two replicas of a partition. They must be equal byte for byte, unless
-// each is compacted in its own time: then neither may lack a record that it has no newer one for.
-func (r replica) compare(other replica, p partition) error {
+// each is compacted in its own time: then neither may lack a record that it has no newer one for. Each also cuts the
+// batch that holds the log start in its own time.
+func (r replica) compare(other replica, p partition, start int64) error {
 	if p.compacted() {
 		differ := missing(r.outsideTransactions().records(), p, other.records())
 		differ = append(differ, missing(other.outsideTransactions().records(), p, r.records())...)
@@ -120,7 +126,11 @@ func (r replica) compare(other replica, p partition) error {
 		return nil
 	}
 	for i := range min(len(r), len(other)) {
-		if !bytes.Equal(r[i].data, other[i].data) {
+		same := bytes.Equal(r[i].data, other[i].data)
+		if !same && r[i].first < start {
+			same = r[i].epoch == other[i].epoch && reflect.DeepEqual(r[i].recordsFrom(start), other[i].recordsFrom(start))
+		}
+		if !same {
 			return fmt.Errorf("one has %v, the other %v", r[i], other[i])
 		}
 	}
@@ -161,7 +171,7 @@ func (c *cluster) awaitEqualReplicas() {
 				}
 				if r = r.from(starts[name]); i == 0 {
 					first = r
-				} else if err := first.compare(r, name); err != nil {
+				} else if err := first.compare(r, name, starts[name]); err != nil {
 					return fmt.Errorf("%v differs between brokers %d and %d: %w", name, p.Replicas[0], id, err)
 				}
 				for _, b := range r {

@@ -77,9 +77,11 @@ func (c *side) fetch(topic string, partition int32, offset int64, isolation int8
 }
 
 // batches returns the stored bytes of partition 0 without the leader epochs, and without the batches that only fill a gap.
+// It also leaves out the batch in which a trim ends, which gregor cuts.
 func (c *side) batches(topic string) (all []string) {
 	c.t.Helper()
-	for at, end := c.bounds(topic, 0); at < end; {
+	start, end := c.bounds(topic, 0)
+	for at := start; at < end; {
 		data := c.fetch(topic, 0, at, 0).RecordBatches
 		for len(data) > 12 && len(data) >= 12+int(binary.BigEndian.Uint32(data[8:])) {
 			entry := data[:12+binary.BigEndian.Uint32(data[8:])]
@@ -90,7 +92,7 @@ func (c *side) batches(topic string) (all []string) {
 				must(c.t, b.ReadFrom(entry))
 				b.PartitionLeaderEpoch = 0
 				entry, attributes, at = b.AppendTo(nil), byte(b.Attributes), at+int64(b.LastOffsetDelta)
-				if b.NumRecords == 0 && b.ProducerID < 0 {
+				if (b.NumRecords == 0 && b.ProducerID < 0) || b.FirstOffset < start {
 					continue
 				}
 			}

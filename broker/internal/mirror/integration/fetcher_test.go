@@ -113,13 +113,14 @@ func TestReadOnlyUntilFailover(t *testing.T) {
 	})
 }
 
-// batches returns those with the offsets from start to end, without their epochs.
+// batches returns those with the offsets from start to end, without their epochs and the records below start.
 func batches(t testing.TB, l *log.Log, start, end int64) (all []byte) {
 	for start < end {
 		slice, err := l.Fetch(log.FetchRequest{Offset: start, Limit: log.ToLogEnd, MinOne: true})
 		b, readErr := slice.Detach()
+		b, _, cutErr := batch.CutBelow(b, start)
 		e, entryErr := batch.ReadEntry(b)
-		if brokertest.Must(t, err, readErr, entryErr); e.Magic == 2 {
+		if brokertest.Must(t, err, readErr, cutErr, entryErr); e.Magic == 2 {
 			batch.Stamp(b, e.BaseOffset, 0)
 		}
 		all, start = append(all, b...), e.LastOffset+1

@@ -39,6 +39,7 @@ func (r *drawnRun) awaitErased() {
 		if err == nil {
 			return
 		}
+		r.journal.printf("the search of the disks goes on: %v", err)
 		if time.Since(began) >= erasureTime {
 			if !r.erasureMayWait() {
 				r.check(err)
