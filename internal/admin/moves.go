@@ -158,18 +158,69 @@ func (u Usage) Warnings(moves []placement.Move) []string {
 
 // StartMoves submits moves and does not wait for them. It returns how many the controller has accepted.
 func StartMoves(ctx context.Context, c Cluster, moves []placement.Move) (started int, err error) {
-	return reassign(ctx, c, moves, func(m placement.Move) []int32 { return m.To })
+	accepted, err := reassign(ctx, c, moves, func(m placement.Move) []int32 { return m.To })
+	return len(accepted), err
 }
 
-// CancelMoves returns partitions to the replicas that they had before their moves. A move that has just finished is no
-// error, and is not counted.
+// PlanCancellation puts From of moves in progress into the order that their partitions return to. A controller stores
+// only the order of a move's target, so a plain cancellation can prefer another broker, which then takes over from the
+// leader. Here the leader comes first instead.
+func PlanCancellation(ctx context.Context, c Cluster, moves []placement.Move) ([]placement.Move, error) {
+	planned := slices.Clone(moves)
+	partitions, err := describeMoving(ctx, c, moves)
+	for i, m := range planned {
+		p := partitions[m.ID]
+		// A first replica that is out of sync does not lead for that reason, and may well have been the preferred one.
+		if at := slices.Index(m.From, p.Leader); at > 0 && slices.Contains(p.ISR, m.From[0]) {
+			planned[i].From = slices.Concat(m.From[at:at+1], m.From[:at], m.From[at+1:])
+		}
+	}
+	return planned, err
+}
+
+func describeMoving(ctx context.Context, c Cluster, moves []placement.Move) (map[placement.ID]Partition, error) {
+	if len(moves) == 0 {
+		return nil, nil // the broker would describe every topic
+	}
+	names := slices.Collect(maps.Keys(groupBy(moves, topicOfMove)))
+	topics, err := DescribeTopics(ctx, c, Target{}, names)
+	byID := make(map[placement.ID]Partition)
+	for _, partitions := range topics {
+		for _, p := range partitions {
+			byID[p.ID] = p
+		}
+	}
+	return byID, err
+}
+
+// CancelMoves returns partitions to the replicas in From of their moves. A move that has just finished is no error, and
+// is not counted.
 func CancelMoves(ctx context.Context, c Cluster, moves []placement.Move) (cancelled int, err error) {
-	return reassign(ctx, c, moves, func(placement.Move) []int32 { return nil })
+	running, err := MovesInProgress(ctx, c)
+	if err != nil {
+		return 0, err
+	}
+	stored := make(map[placement.ID][]int32)
+	for _, m := range running {
+		stored[m.ID] = m.From
+	}
+	accepted, err := reassign(ctx, c, moves, func(placement.Move) []int32 { return nil })
+	if err != nil {
+		return len(accepted), err
+	}
+	// The same brokers in another order need no copying, so this is complete at once.
+	reordered := slices.DeleteFunc(slices.Clone(moves), func(m placement.Move) bool {
+		sameBrokers := slices.Equal(slices.Sorted(slices.Values(stored[m.ID])), slices.Sorted(slices.Values(m.From)))
+		return !accepted[m.ID] || !sameBrokers || slices.Equal(stored[m.ID], m.From)
+	})
+	_, err = reassign(ctx, c, reordered, func(m placement.Move) []int32 { return m.From })
+	return len(accepted), err
 }
 
 func reassign(
 	ctx context.Context, c Cluster, moves []placement.Move, replicas func(placement.Move) []int32,
-) (accepted int, err error) {
+) (accepted map[placement.ID]bool, err error) {
+	accepted = make(map[placement.ID]bool)
 	for chunk := range slices.Chunk(moves, ChangesPerRequest) {
 		req := kmsg.NewPtrAlterPartitionAssignmentsRequest()
 		for topic, ofTopic := range groupBy(chunk, topicOfMove) {
@@ -188,7 +239,7 @@ func reassign(
 		for _, t := range resp.Topics {
 			for _, p := range t.Partitions {
 				if p.ErrorCode == 0 {
-					accepted++
+					accepted[placement.ID{Topic: t.Topic, Partition: p.Partition}] = true
 				} else if err == nil && p.ErrorCode != kerr.NoReassignmentInProgress.Code {
 					err = fmt.Errorf("partition %s-%d: %w", t.Topic, p.Partition, ResponseError(p.ErrorCode, p.ErrorMessage))
 				}

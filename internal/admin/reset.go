@@ -15,9 +15,6 @@ import (
 	"gregor/internal/protocol/placement"
 )
 
-// maxOutsideWarnings limits the offsets outside the log that a plan names in words. Its moves have all of them.
-const maxOutsideWarnings = 10
-
 const shareType = "share"
 
 // ErrOutdated is wrapped by the error for a plan that does not fit the cluster any more.
@@ -148,27 +145,13 @@ func PlanReset(ctx context.Context, c Cluster, g Group, r Reset, partitions []Pa
 		}
 		plan.Moves = append(plan.Moves, newOffsetMove(p, old, asked))
 	}
-	plan.Warnings = resetWarnings(g, plan.Moves)
-	return plan, nil
-}
-
-func resetWarnings(g Group, moves []OffsetMove) []string {
-	warnings := []string{}
-	if g.Type == "" {
-		warnings = append(warnings, fmt.Sprintf("Group %.250q does not exist; the reset creates it.", g.ID))
+	plan.Warnings = resetWarnings(g, r, plan.Moves)
+	if plan.Time.IsZero() {
+		return plan, nil
 	}
-	outside := slices.DeleteFunc(slices.Clone(moves), func(m OffsetMove) bool { return m.Asked == nil })
-	for _, m := range outside[:min(len(outside), maxOutsideWarnings)] {
-		warnings = append(warnings, fmt.Sprintf("Offset %d is outside %s-%d, which goes from %d to %d; using %d.",
-			*m.Asked, m.Topic, m.Partition, m.Start, m.End, m.New))
-	}
-	if len(outside) > maxOutsideWarnings {
-		warnings = append(warnings, fmt.Sprintf("In all, %d offsets are outside their partitions.", len(outside)))
-	}
-	if g.Stateful {
-		warnings = append(warnings, "The application keeps its state, so records that it reads again count twice.")
-	}
-	return warnings
+	deleted, err := deletedTimeWarnings(ctx, c, partitions, plan.Time)
+	plan.Warnings = append(plan.Warnings, deleted...)
+	return plan, err
 }
 
 // Refresh checks a plan that a user has been looking at against the group as it is now, and completes its moves. It

@@ -37,7 +37,7 @@ func TestNamesAndBytes(t *testing.T) {
 		exchange(t, Scrub), exchange(t, JudgeAccess),
 		exchange(t, ConfirmHanging), exchange(t, CompareCredentials),
 		exchange(t, DescribeBackup), exchange(t, VerifyBackup), exchange(t, RestoreTopic), exchange(t, ContinuesCluster),
-		exchange(t, PrepareDeletion),
+		exchange(t, PrepareDeletion), exchange(t, PreviewRetention),
 		exchange(t, DescribeMoves), exchange(t, OrderMoves),
 		exchange(t, ListQueues), exchange(t, GroupBacklog), exchange(t, AcceptLoss),
 		exchange(t, ListRepairs), exchange(t, DecideRepair), exchange(t, ReadSetAside), exchange(t, CheckReplicated),
@@ -83,6 +83,12 @@ func fill(v reflect.Value) {
 	case reflect.Pointer:
 		v.Set(reflect.New(v.Type().Elem()))
 		fill(v.Elem())
+	case reflect.Map:
+		key, value := reflect.New(v.Type().Key()).Elem(), reflect.New(v.Type().Elem()).Elem()
+		fill(key)
+		fill(value)
+		v.Set(reflect.MakeMap(v.Type()))
+		v.SetMapIndex(key, value)
 	case reflect.Slice:
 		v.Set(reflect.MakeSlice(v.Type(), 1, 1))
 		fill(v.Index(0))

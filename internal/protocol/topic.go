@@ -11,7 +11,29 @@ const (
 	ExplainTopic Question[Subject, TopicExplanation] = "explain.topic"
 	// DescribeTiering asks any broker what a topic has in the remote store. The answer is nil unless it is tiered.
 	DescribeTiering Question[Subject, *Tiering] = "topics.tiering"
+	// PreviewRetention asks any broker what new settings would delete.
+	PreviewRetention Question[RetentionChange, RetentionEffect] = "topics.retention"
 )
+
+// RetentionChange is new values for keys of a topic, of which nil resets one. Without a topic, they are new defaults.
+type RetentionChange struct {
+	Topic  string             `json:"topic"`
+	Values map[string]*string `json:"values"`
+}
+
+// RetentionEffect is what the retention check after a RetentionChange would do.
+type RetentionEffect struct {
+	// Partitions are those that the change applies to. The other figures cover the Examined ones.
+	Partitions int   `json:"partitions"`
+	Examined   int   `json:"examined"`
+	Records    int64 `json:"records"`
+	Deleted    int64 `json:"deleted"`
+	Bytes      int64 `json:"deleted_bytes"` // on the leaders
+	// Older counts the records that are beyond the new retention.ms and stay. It is 0 for new defaults.
+	Older int64 `json:"older"`
+	// Scheduled means that a topic waits for gregor.retention.schedule.
+	Scheduled bool `json:"scheduled"`
+}
 
 // Tiering is the part of the answer to DescribeTiering that commands read. They pass on the rest as it is.
 type Tiering struct {

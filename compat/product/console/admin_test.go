@@ -14,7 +14,7 @@ import (
 	"gregor/internal/testkit/seedtest"
 )
 
-func administration(_ *testing.T, b *browser) {
+func administration(b *browser, client outside) {
 	b.follow("Brokers")
 	b.follow("Settings")
 	b.filter("retention")
@@ -39,14 +39,18 @@ func administration(_ *testing.T, b *browser) {
 	b.submit("Preview", "before", "10", "partitions", "0-1")
 	b.see("20 records to delete")
 	b.audit("trim")
+	before := client.offsets("orders")
 	b.submit("Delete records", "confirm", "orders")
 	b.see("Deleted 20 records.")
+	client.want("the deleted records", before-client.offsets("orders"), "20")
 
 	b.open("/topics/inventory/partitions")
 	b.follow("Add partitions")
 	b.submit("Preview", "partitions", "4")
-	b.follow("Add partitions")
-	b.see("4 of 4")
+	b.see("From 2 to 4 partitions")
+	b.submitTwice("Add partitions")
+	b.see("The topic now has 4 partitions.", "4 of 4")
+	client.want("the partitions", client.partitions("inventory"), "4")
 
 	b.follow("Transactions")
 	b.follow(shownHostile)
@@ -54,9 +58,12 @@ func administration(_ *testing.T, b *browser) {
 	b.fill("Abort transaction", "confirm", "no")
 	b.load(http.StatusBadRequest, b.mouse("Abort transaction"))
 	b.audit("abort")
-	b.submit("Abort transaction", "confirm", "abort")
+	b.submitTwice("Abort transaction", "confirm", "abort")
 	b.see("Aborted the transaction.", "payments-1")
 	b.miss(shownHostile)
+	transactions, err := client.admin().ListTransactions(b.t.Context(), nil, []string{"Ongoing"})
+	check(b.t, err)
+	client.want("the open transactions", transactions.TransactionalIDs(), "[payments-1]")
 }
 
 // TestMoves starts and cancels moves in a cluster, where a throttle keeps them from finishing.
@@ -92,7 +99,7 @@ func TestMoves(t *testing.T) {
 	b.follow("Move replicas")
 	b.submit("Preview", "to", "replication_factor", "value", "3")
 	b.audit("move-replicas")
-	b.submit("Start moves", "confirm", "move")
+	b.submitTwice("Start moves", "confirm", "move")
 	b.see("Started 2 moves.", "orders-0", "orders-1")
 	b.audit("moves")
 	b.follow("Cancel all")

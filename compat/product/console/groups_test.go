@@ -32,13 +32,13 @@ func groups(_ *testing.T, b *browser) {
 	b.audit("group-long")
 }
 
-func resetOffsets(_ *testing.T, b *browser) {
+func resetOffsets(b *browser, client outside) {
 	const lag = `[...document.querySelectorAll(".tiles dt")].find((dt) => dt.innerText === "Lag").nextSibling.innerText`
 	b.open("/groups/shipping")
 	b.waitFor(lag + ` === "150"`)
 	b.follow("Reset offsets")
 	b.submit("Preview", "to", "offset", "value", "100")
-	b.see("Nothing has changed yet")
+	b.see("Nothing has changed yet", "goes back in 3 of them")
 	b.audit("reset")
 
 	b.fill("Reset 3 offsets", "confirm", "another group")
@@ -46,14 +46,16 @@ func resetOffsets(_ *testing.T, b *browser) {
 	b.waitFor(`document.querySelector("[role=alert]")`)
 	b.submit("Reset 3 offsets", "confirm", "shipping")
 	b.waitFor(lag + ` === "300"`)
+	client.want("the offsets", client.committed("shipping", "orders"), "[100 100 100]")
 }
 
 // deleteGroup takes a group whose id has a meaning of its own in a URL.
-func deleteGroup(_ *testing.T, b *browser) {
+func deleteGroup(b *browser, client outside) {
 	b.follow("Groups")
 	b.follow("..")
 	b.follow("Delete group")
 	b.audit("delete-group")
-	b.submit("Delete group", "confirm", "..")
+	b.submitTwice("Delete group", "confirm", "..")
 	b.waitFor(`location.pathname === "/groups" && !document.querySelector("a[href='/groups/~..']")`)
+	client.want("the offsets", client.committed("..", "untrusted"), "[]")
 }

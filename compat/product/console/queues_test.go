@@ -27,6 +27,9 @@ func queues(t *testing.T, b *browser, broker *harness.Broker) {
 	b.follow("mail")
 	b.see("kept until it is finished")
 	b.audit("queue")
-	b.submit("Replay dead letters")
+	b.submitTwice("Replay dead letters")
 	b.see("Replayed 1 job.")
+	jobs := broker.Client(t, kgo.ConsumeTopics("mail"), kgo.FetchIsolationLevel(kgo.ReadCommitted())).PollFetches(t.Context())
+	check(t, jobs.Err())
+	outside{t, broker}.want("the jobs", jobs.NumRecords(), "1")
 }

@@ -92,13 +92,14 @@ func searchByKey(_ *testing.T, b *browser) {
 	b.see("not searched for fields")
 }
 
-func produceRecord(_ *testing.T, b *browser) {
+func produceRecord(b *browser, client outside) {
 	b.open("/topics/invoices")
 	b.see("No records")
 	b.follow("Produce a record")
 	b.fill("Produce", "record_key", "invoice-1", "record_value", `{"paid":true}`, "record_headers", "by: console")
 	b.audit("produce")
-	b.follow("Produce")
+	b.submitTwice("Produce")
+	client.want("the records", client.offsets("invoices"), "1")
 	b.topRow("invoice-1")
 	b.topRow(`{"paid":true}`)
 	b.expand(0)

@@ -24,13 +24,15 @@ func topics(_ *testing.T, b *browser) {
 	b.see("customers")
 }
 
-func createTopic(_ *testing.T, b *browser) {
+func createTopic(b *browser, client outside) {
 	b.open("/topics")
 	b.follow("New topic")
-	b.fill("Create topic", "name", "no spaces", "partitions", "2", "settings", "retention.ms=3600000")
+	b.fill("Create topic", "name", "no spaces", "partitions", "2", "settings", "retention.ms=1h")
 	b.load(http.StatusBadRequest, b.mouse("Create topic"))
 	b.audit("create-topic")
-	b.submit("Create topic", "name", "invoices") // the refused form has kept the other fields
+	b.submitTwice("Create topic", "name", "invoices") // the refused form has kept the other fields
+	b.see("Created topic invoices.")
+	client.want("the partitions", client.partitions("invoices"), "2")
 	b.follow("Partitions")
 	b.see("2 of 2", "1 h")
 }
@@ -68,7 +70,7 @@ func whyTopic(_ *testing.T, b *browser) {
 	b.miss("Partition 0")
 }
 
-func deleteTopic(_ *testing.T, b *browser) {
+func deleteTopic(b *browser, client outside) {
 	b.open("/topics/invoices/settings")
 	b.follow("Delete topic")
 	b.fill("Delete permanently", "confirm", "orders")
@@ -76,4 +78,5 @@ func deleteTopic(_ *testing.T, b *browser) {
 	b.audit("delete-topic")
 	b.submit("Delete permanently", "confirm", "invoices")
 	b.waitFor(`location.pathname === "/topics" && !document.querySelector("a[href='/topics/invoices']")`)
+	client.want("the partitions", client.partitions("invoices"), "0")
 }

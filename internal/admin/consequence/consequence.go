@@ -2,8 +2,10 @@ package consequence
 
 import (
 	"cmp"
+	"fmt"
 	"slices"
 	"strings"
+	"time"
 
 	"gregor/internal/config"
 )
@@ -111,6 +113,18 @@ func OfValues(scope Scope, settings map[string]string) (found []Consequence) {
 			text := key + "=" + value + " will " + r.effect + unitHint(key, value)
 			found = append(found, Consequence{Key: key, Harm: r.harm, Text: text})
 		}
+	}
+	return sorted(found)
+}
+
+// OfNewTopic is OfValues for the settings that a user has typed. It also takes a retention of less than a second for a
+// number whose unit was forgotten.
+func OfNewTopic(settings map[string]string) []Consequence {
+	const key = "retention.ms"
+	found := OfValues(Topic, settings)
+	if ms := number(strings.TrimSpace(settings[key])); ms > 0 && ms < time.Second.Milliseconds() {
+		text := fmt.Sprintf("%s=%d will keep records for less than a second. If you mean days, write %[2]dd", key, ms)
+		found = append(found, Consequence{Key: key, Harm: DeletesRecords, Text: text})
 	}
 	return sorted(found)
 }

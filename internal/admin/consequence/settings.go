@@ -50,7 +50,7 @@ var settingRows = sync.OnceValue(func() []settingRow {
 })
 
 func retentionRows() []settingRow {
-	const expire = "delete older records at once, where cleanup.policy includes delete"
+	const expire = "delete older records, a whole segment at a time, where cleanup.policy includes delete"
 	return []settingRow{
 		{keys: keys{"retention.ms", "log.retention.ms"}, harm: DeletesRecords, needsConsent: true,
 			when: "lowered", worse: retentionLowered(0), worst: "0", effect: expire},
@@ -60,7 +60,7 @@ func retentionRows() []settingRow {
 			when: "lowered", worse: retentionLowered(2), initial: defaultRetentionHours, worst: "0", effect: expire},
 		{keys: keys{"retention.bytes", "log.retention.bytes"}, harm: DeletesRecords, needsConsent: true,
 			when: "lowered", worse: lowered, initial: "-1", worst: "0",
-			effect: "delete the oldest records of larger partitions at once, where cleanup.policy includes delete"},
+			effect: "delete the oldest segments of larger partitions, where cleanup.policy includes delete"},
 		{keys: keys{policyKey, "log.cleanup.policy"}, harm: DeletesRecords, needsConsent: true,
 			when: "given another policy", worse: itemAdded, initial: "delete", worst: "compact,delete",
 			effect: "delete the records that the added policy does not keep"},

@@ -28,11 +28,11 @@ func (c Change) marked(found ...consequence.Consequence) Change {
 
 // judged marks the change of one setting. current has the values in force.
 func (c Change) judged(scope consequence.Scope, current map[string]string) Change {
-	return c.marked(consequence.OfSettings(scope, current, map[string]*string{c.Key: c.value()})...)
+	return c.marked(consequence.OfSettings(scope, current, map[string]*string{c.Key: c.Value()})...)
 }
 
-// value is nil for a reset.
-func (c Change) value() *string {
+// Value returns the new value of a setting, which is nil for a reset.
+func (c Change) Value() *string {
 	if c.New == resetValue {
 		return nil
 	}

@@ -224,7 +224,7 @@ func (p *topicPlanner) planSettings(t topic) {
 	current := valuesOf(p.settings[t.Name])
 	for _, c := range p.differingSettings(t) {
 		c = c.judged(consequence.Topic, current)
-		values[c.Key] = c.value()
+		values[c.Key] = c.Value()
 		if c.DeletesRecords && !p.allow(c) {
 			withheld = append(withheld, c)
 		}

@@ -26,7 +26,8 @@ const (
 	BackoffKey         = "gregor.share.backoff.ms"
 	MaxBackoffKey      = "gregor.share.backoff.max.ms"
 
-	copyKey = "errors.deadletterqueue.copy.record.enable"
+	copyKey  = "errors.deadletterqueue.copy.record.enable"
+	startKey = "share.auto.offset.reset"
 )
 
 const prefixKey = "errors.deadletterqueue.topic.name.prefix"
@@ -159,7 +160,7 @@ func (q Queue) GroupSettings() map[string]*string {
 }
 
 func groupDefaults() map[string]string {
-	return map[string]string{"share.auto.offset.reset": "earliest", IsolationKey: "read_committed", copyKey: "true"}
+	return map[string]string{startKey: "earliest", IsolationKey: "read_committed", copyKey: "true"}
 }
 
 // Sets reports whether a Queue can give a new group this setting.

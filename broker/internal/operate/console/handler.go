@@ -78,6 +78,7 @@ func (h *handler) serve(route web.Route, w http.ResponseWriter, r *web.Request) 
 	if err != nil {
 		return err
 	}
+	r.Restricted = h.shell != nil && !r.Caller.Request().May(api.Describe, api.Cluster())
 	if r.ReadOnly && route.Method != http.MethodGet && route.Method != "" {
 		return web.Errorf(http.StatusForbidden,
 			"the console is read-only; to allow changes, restart the broker with gregor.http.read.only=false")

@@ -131,7 +131,7 @@ func TestLoginForm(t *testing.T) {
 	resp := logIn("/brokers")
 	resp.Follow().Want(403, "User:alice needs", "Log out")
 	cookie := resp.Header.Get("Set-Cookie")
-	if !strings.HasPrefix(cookie, "__Host-") || !strings.HasSuffix(cookie, "HttpOnly; Secure; SameSite=Strict") {
+	if !strings.HasPrefix(cookie, "__Host-") || !strings.HasSuffix(cookie, "HttpOnly; Secure; SameSite=Lax") {
 		t.Errorf("cookie %q", cookie)
 	}
 

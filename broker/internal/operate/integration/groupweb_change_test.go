@@ -32,7 +32,7 @@ func TestPreview(t *testing.T) {
 		{`"to":"latest","topics":["t:1"]`, "t-1:->4", ""},
 		{`"to":"latest","topics":["t:1-","t:0,1"]`, "t-0:5>10 t-1:->4", ""},
 		{`"time":"150m"`, "t-0:5>8 t-1:->2", ""},
-		{`"to":"time","time":0`, "t-0:5>2 t-1:->0", ""},
+		{`"to":"time","time":0`, "t-0:5>2 t-1:->0", "those before it have been deleted"},
 		{`"time":"2200-01-01T00:00:00Z"`, "t-0:5>10 t-1:->4", ""},
 		{`"offset":"7"`, "t-0:5>7 t-1:->4", "Offset 7 is outside t-1, which goes from 0 to 4; using 4."},
 		{`"shift":-1`, "t-0:5>4", ""},

@@ -80,6 +80,9 @@ func TestVerdictsInListsAndWarnings(t *testing.T) {
 
 	const record = "/topics/t?partition=0&offset=3&limit=1"
 	page := shows("/groups/stuck", strings.ReplaceAll(record, "&", "&amp;")+`">Show the record`)
+	if skip := `/groups/stuck/reset?to=offset&amp;topics=t%3A0&amp;value=4">Skip it`; !strings.Contains(page, skip) {
+		t.Errorf("the page lacks %s:\n%s", skip, page)
+	}
 	for _, sentence := range []string{"has stayed at 3", "joined"} {
 		if n := strings.Count(page, sentence); n != 1 {
 			t.Errorf("the page says %q %d times:\n%s", sentence, n, page)

@@ -178,13 +178,14 @@ func TestSchemasAreRegisteredCheckedAndDeleted(t *testing.T) {
 	submit := func(c *webtest.Client, action, text string, more ...string) *webtest.Response {
 		return c.Form("/schemas", append(more, "action", action, "subject", subject, "schema", text)...)
 	}
-	submit(admin, "check", clean).Want(200, "not registered yet").Without("<b>")
+	submit(admin, "check", clean).Want(200, "nothing was compared").Without("<b>", "is compatible")
 	admin.Get(path).Want(404)
 	submit(alice, "register", clean).Want(403)
 	submit(admin.With("Sec-Fetch-Site", "cross-site"), "register", clean).Want(403)
 	submit(admin, "register", clean).Follow().Want(200, "is version 1")
 	pasted := "\uFEFF" + strings.ReplaceAll(clean, "\n", "\r\n") + "\r\n"
 	submit(admin, "register", pasted).Follow().Want(200, "is version 1")
+	submit(admin, "check", clean).Want(200, "is compatible")
 	submit(admin, "check", `"string"`).Want(200, "not compatible")
 	submit(admin, "register", `"string"`).Want(400, "&#34;string&#34;</textarea>")
 	submit(admin, "register", "{").Want(400)

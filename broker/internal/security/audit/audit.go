@@ -11,10 +11,11 @@ import (
 	"time"
 	"unicode"
 
+	"github.com/twmb/franz-go/pkg/kmsg"
+
 	"gregor/broker/internal/core/api"
 	"gregor/internal/limits/recent"
-
-	"github.com/twmb/franz-go/pkg/kmsg"
+	"gregor/internal/protocol"
 )
 
 // Log is the audit log of one broker. It is safe for concurrent use.
@@ -109,8 +110,12 @@ type Denial struct {
 	Reason       string
 }
 
-// RequestName returns Kafka's name for the request. gregor's own requests have none, and are named by their keys.
+// RequestName returns Kafka's name for the request. gregor's own requests have none, and are named by their senders
+// or their keys.
 func (d Denial) RequestName() string {
+	if d.Request == protocol.QuestionKey {
+		return "Console or command"
+	}
 	if d.Request > kmsg.MaxKey {
 		return fmt.Sprint("gregor-", d.Request.Int16())
 	}

@@ -86,17 +86,24 @@ func TestCommandsAndConsoleAgreeOnDangerousSettings(t *testing.T) {
 			if scope == consequence.Topic && key != "gregor.retention.groups" { // a file only adds to that list
 				file := b.Command(apply.Command)
 				file.Stdin = fmt.Sprintf("topics: [{name: %s, config: {%[1]s: %q}}]", key, example[0])
-				if _, stderr, err := file.Run("-f", "-", "--dry-run"); err != nil || !strings.Contains(stderr, warning) {
+				if _, stderr, err := file.Run("-f", "-", "--dry-run"); err != nil || !hasWarnings(stderr, warning) {
 					t.Errorf("apply does not warn of %s with %q: %v, %q", key, warning, err, stderr)
 				}
 			}
 			form := url.Values{"action": {"set"}, "name": {key}, "value": {example[0]}}
 			shown := postForm(t, "http://"+b.HTTPAddr()+page+"/settings", form)
-			if !strings.Contains(shown, warning) || !strings.Contains(shown, "Confirm the change") {
+			if !hasWarnings(shown, warning) || !strings.Contains(shown, "Confirm the change") {
 				t.Errorf("the console does not ask about %s with %q", key, warning)
 			}
 		}
 	}
+}
+
+// hasWarnings reports whether text has each of the warnings of a command. A page begins them with a capital letter.
+func hasWarnings(text, warnings string) bool {
+	return !slices.ContainsFunc(strings.Split(warnings, "\ngregor: warning: "), func(warning string) bool {
+		return !strings.Contains(strings.ToLower(text), strings.ToLower(warning))
+	})
 }
 
 func postForm(t *testing.T, address string, form url.Values) string {

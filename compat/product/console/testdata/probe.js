@@ -41,6 +41,17 @@ globalThis.probe = {
   },
 
   /**
+   * Sends the form of a button as a click would, and drops the response.
+   * @param {string} button
+   */
+  async sendUnseen(button) {
+    const submitter = this.control(button);
+    const body = new URLSearchParams(new FormData(submitter.form, submitter));
+    // A field may be named "action", which hides the property.
+    await fetch(submitter.form.getAttribute("action") ?? location.href, { method: "POST", body, redirect: "manual" });
+  },
+
+  /**
    * Stops or resumes the refreshing of the page, by pretending that it is hidden.
    * @param {boolean} frozen
    */

@@ -30,20 +30,31 @@ const (
 
 func (t tab) path() string { return "/" + strings.ToLower(string(t)) }
 
-// lister is a function of package accessview that returns a page of a list.
-type lister[L any] func(context.Context, relay.Caller, listing.Query) (L, error)
+// lister returns the page of a list that a request asks for.
+type lister[L any] func(*web.Request) (L, error)
 
-func (list lister[L]) of(r *web.Request) (page L, err error) {
+// paged returns the lister for a function of package accessview.
+func paged[L any](list func(context.Context, relay.Caller, listing.Query) (L, error)) lister[L] {
+	return func(r *web.Request) (page L, err error) {
+		q, err := r.List()
+		if err != nil {
+			return page, err
+		}
+		return list(r.Context(), r.Caller, q)
+	}
+}
+
+func listACLs(r *web.Request) (page listing.Page[accessview.StoredACL], err error) {
 	q, err := r.List()
 	if err != nil {
 		return page, err
 	}
-	return list(r.Context(), r.Caller, q)
+	return accessview.ACLs(r.Context(), r.Caller, r.Param("principal"), q)
 }
 
 func listJSON[L any](list lister[L]) web.Handler {
 	return func(w http.ResponseWriter, r *web.Request) error {
-		page, err := list.of(r)
+		page, err := list(r)
 		if err != nil {
 			return err
 		}
@@ -63,7 +74,7 @@ func listPage[L any](t *ui.Templates, current tab, toChange kmsg.ACLOperation, l
 		for _, tab := range []tab{usersTab, aclsTab, denialsTab, quotasTab} {
 			page.Tabs = append(page.Tabs, ui.Link{Text: string(tab), URL: tab.path(), Current: tab == current})
 		}
-		rows, err := list.of(r)
+		rows, err := list(r)
 		if errors.Is(err, kerr.SecurityDisabled) {
 			page.Data = config.StandardAuthorizer
 			return t.Render(w, r, "unavailable.html", page)

@@ -21,21 +21,21 @@ func Routes() []web.Route {
 		"operations": accessview.Operations, "resourceTypes": accessview.ResourceTypes, "words": words,
 	})
 	routes := []web.Route{
-		web.Get(web.API+"/users", listJSON(accessview.Users)),
+		web.Get(web.API+"/users", listJSON(paged(accessview.Users))),
 		web.Post(web.API+"/users", addUserJSON),
 		web.Delete(web.API+"/users/{user}", removeUserJSON),
 		web.Post(web.API+"/users/{user}/password", changePasswordJSON),
-		web.Get(web.API+"/acls", listJSON(accessview.ACLs)),
+		web.Get(web.API+"/acls", listJSON(listACLs)),
 		web.Post(web.API+"/acls", addACLJSON),
 		web.Delete(web.API+"/acls", removeACLJSON),
-		web.Get(web.API+"/denials", listJSON(accessview.Denials)),
-		web.Get(web.API+"/quotas", listJSON(accessview.Quotas)),
+		web.Get(web.API+"/denials", listJSON(paged(accessview.Denials))),
+		web.Get(web.API+"/quotas", listJSON(paged(accessview.Quotas))),
 		web.Patch(web.API+"/quotas", changeQuotasJSON),
 
-		web.Get(usersTab.path(), listPage(t, usersTab, api.Alter, accessview.Users)),
-		web.Get(aclsTab.path(), listPage(t, aclsTab, api.Alter, accessview.ACLs)),
-		web.Get(denialsTab.path(), listPage(t, denialsTab, api.Alter, accessview.Denials)),
-		web.Get(quotasTab.path(), listPage(t, quotasTab, api.AlterConfigs, accessview.Quotas)),
+		web.Get(usersTab.path(), listPage(t, usersTab, api.Alter, paged(accessview.Users))),
+		web.Get(aclsTab.path(), listPage(t, aclsTab, api.Alter, listACLs)),
+		web.Get(denialsTab.path(), listPage(t, denialsTab, api.Alter, paged(accessview.Denials))),
+		web.Get(quotasTab.path(), listPage(t, quotasTab, api.AlterConfigs, paged(accessview.Quotas))),
 	}
 	for _, f := range []form{addUserForm(), passwordForm(), removeUserForm(), addACLForm(), removeACLForm(), quotaForm()} {
 		f.templates = t

@@ -86,7 +86,7 @@ func typedPassword(r *web.Request) (string, error) {
 func addUserForm() form {
 	return form{
 		action: addUser, path: "/users/add", file: "user.html", tab: usersTab,
-		ready: func(*web.Request) bool { return false },
+		ready: func(r *web.Request) bool { return r.Param("name") != "" },
 		fields: func(r *web.Request) (map[string]string, error) {
 			return map[string]string{"name": r.Param("name")}, nil
 		},

@@ -2,11 +2,13 @@ package groupweb
 
 import (
 	"fmt"
+	"net/url"
 	"strconv"
 	"strings"
 
 	"gregor/broker/internal/operate/console/ui"
 	"gregor/broker/internal/operate/inspect/groupview"
+	"gregor/internal/protocol"
 )
 
 // isRebalancing reports whether a state is one that a group only passes through.
@@ -48,4 +50,25 @@ func ranges(partitions []int32) string {
 		parts = append(parts, text)
 	}
 	return strings.Join(parts, ", ")
+}
+
+// skipURL returns the preview of a reset that moves a group past one record.
+func skipURL(group string, at *protocol.Position) string {
+	query := url.Values{
+		"to": {"offset"}, "value": {fmt.Sprint(at.Offset + 1)}, "topics": {fmt.Sprintf("%s:%d", at.Topic, at.Partition)},
+	}
+	return ui.GroupURL(group) + "/reset?" + query.Encode()
+}
+
+// replayedQueue is the queue whose replayed dead letters a group counts.
+type replayedQueue struct{ Topic, Group string }
+
+// queueOfReplays returns nil for an ordinary group.
+func queueOfReplays(id string) *replayedQueue {
+	rest, isReplay := strings.CutPrefix(id, protocol.ReplayGroupPrefix)
+	topic, group, hasGroup := strings.Cut(rest, ":")
+	if !isReplay || !hasGroup {
+		return nil
+	}
+	return &replayedQueue{topic, group}
 }

@@ -1,6 +1,7 @@
 package groupweb
 
 import (
+	"cmp"
 	"net/http"
 	"strconv"
 	"strings"
@@ -21,6 +22,9 @@ type formData struct {
 	Word string
 	// Plan is the preview of a reset, or nil.
 	Plan *groupview.Plan
+	// Warnings are about a deletion, and Impossible means that it would be refused.
+	Warnings   []string
+	Impossible bool
 }
 
 func checkConfirmed(r *web.Request, verb string) error {
@@ -34,10 +38,15 @@ func (p pages) form(w http.ResponseWriter, r *web.Request, verb string, plan *gr
 	if err != nil {
 		return err
 	}
+	d := formData{Summary: g.Summary, Word: ui.ConfirmWord(id, verb), Plan: plan}
+	if verb == "delete" {
+		d.Warnings, err = groupview.PreviewDeletion(r.Context(), r.Caller, g.Summary)
+		d.Impossible, refusal = err != nil, cmp.Or(refusal, err)
+	}
 	page := ui.Page{
 		Title:   map[string]string{"reset": "Reset offsets", "delete": "Delete group"}[verb],
 		Section: ui.Groups, Crumbs: []ui.Link{{Text: "Groups", URL: "/groups"}, {Text: id, URL: ui.GroupURL(id)}},
-		Silent: g.Silent, Data: formData{g.Summary, ui.ConfirmWord(id, verb), plan},
+		Silent: g.Silent, Data: d,
 	}
 	return p.templates.Render(w, r, verb+".html", page.Refused(refusal))
 }

@@ -24,7 +24,7 @@ var files embed.FS
 func Routes() []web.Route {
 	p := pages{ui.NewTemplates(files, template.FuncMap{
 		"isRebalancing": isRebalancing, "verdictClass": ui.VerdictClass, "ranges": ranges, "recordURL": recordURL,
-		"tasks": taskLines,
+		"tasks": taskLines, "skipURL": skipURL, "queueOfReplays": queueOfReplays,
 	})}
 	return []web.Route{
 		web.Get(web.API+"/groups", listGroups),

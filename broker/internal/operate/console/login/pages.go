@@ -5,6 +5,7 @@ import (
 	"maps"
 	"net/http"
 	"net/url"
+	"strings"
 	"time"
 
 	"gregor/broker/internal/operate/console/ui"
@@ -31,18 +32,25 @@ func (m *Manager) Routes() []web.Route {
 
 // Redirect sends a browser to the login form, and afterwards back to the page that it asked for.
 func Redirect(w http.ResponseWriter, r *web.Request) {
-	path := "/login"
-	if next := r.URL.RequestURI(); r.Method == http.MethodGet && next != "/" && len(next) <= maxNext {
-		path += "?next=" + url.QueryEscape(next)
+	query := url.Values{}
+	if next := r.URL.RequestURI(); next != "/" && len(next) <= maxNext {
+		query.Set("next", next) // a form is posted to the address of its page
 	}
-	_ = web.Redirect(w, r, path, "") // never fails
+	if r.Method != http.MethodGet {
+		query.Set("unsent", "1")
+	}
+	_ = web.Redirect(w, r, strings.TrimSuffix("/login?"+query.Encode(), "?"), "") // never fails
 }
 
 func (m *Manager) showForm(w http.ResponseWriter, r *web.Request) error {
 	if !m.config.Offered() {
 		return web.Redirect(w, r, "/", "")
 	}
-	return m.render(w, r, ui.Page{}, "")
+	var page ui.Page
+	if r.Param("unsent") != "" {
+		page.Problem = "Your session has ended, so the form was not carried out. Log in, and send it again."
+	}
+	return m.render(w, r, page, "")
 }
 
 func (m *Manager) render(w http.ResponseWriter, r *web.Request, page ui.Page, user string) error {
@@ -82,8 +90,9 @@ func (m *Manager) endSession(r *web.Request) {
 }
 
 func (m *Manager) setCookie(w http.ResponseWriter, value string, seconds int) {
+	// Lax keeps the login when a link of another site, as in an alert, is followed. Such a site still cannot send a form.
 	http.SetCookie(w, &http.Cookie{
 		Name: m.cookie, Value: value, Path: "/", MaxAge: seconds,
-		HttpOnly: true, Secure: true, SameSite: http.SameSiteStrictMode,
+		HttpOnly: true, Secure: true, SameSite: http.SameSiteLaxMode,
 	})
 }

@@ -69,6 +69,7 @@ func changeSettings(w http.ResponseWriter, r *web.Request, s subject) error {
 		return err
 	}
 	before, _ := s.settings(r) // the change fails for the same reasons, and is audited
+	warnings, _ := s.Consequences(r.Context(), r.Caller, before, changes)
 	if err := s.change(r, changes, dryRun || body.DryRun); err != nil {
 		return err
 	}
@@ -76,7 +77,7 @@ func changeSettings(w http.ResponseWriter, r *web.Request, s subject) error {
 	if err != nil {
 		return err
 	}
-	settings.Warnings = s.Consequences(before, changes)
+	settings.Warnings = warnings
 	for _, key := range slices.Sorted(maps.Keys(changes)) {
 		if warning := s.Warning(key); warning != "" && changes[key] != nil {
 			settings.Warnings = append(settings.Warnings, warning)

@@ -36,6 +36,7 @@ type preview struct {
 	Action, Plan string
 	New          configview.Setting // its Value is nil for a reset to a value that is not known
 	Consequences []string
+	Trim         bool // a trim would delete records that the new retention still keeps
 }
 
 func (p pages) show(w http.ResponseWriter, r *web.Request, s subject) error {
@@ -132,14 +133,14 @@ func (s subject) carryOut(r *web.Request) (planned *preview, message string, err
 	if err := convertUnits(changes); err != nil {
 		return nil, "", err
 	}
-	if consequences := s.Consequences(all, changes); len(consequences) > 0 {
+	if consequences, trim := s.Consequences(r.Context(), r.Caller, all, changes); len(consequences) > 0 {
 		if err := s.change(r, changes, true); err != nil {
 			return nil, "", err
 		}
 		plan := web.Fingerprint(s.name, name, now.Value, now.Inherited, changes[name])
 		if r.Param("plan") == "" {
 			next := configview.Setting{Name: name, Value: cmp.Or(changes[name], now.Inherited)}
-			return &preview{action, plan, next, consequences}, "", nil
+			return &preview{action, plan, next, consequences, trim}, "", nil
 		}
 		if err := web.CheckPlan(r.Param("plan"), plan); err != nil {
 			return nil, "", err

@@ -39,7 +39,7 @@ func (h *handlers) submitNew(w http.ResponseWriter, r *web.Request) error {
 // judgeNew returns the consequences of the settings in the form of a new topic, and the token that confirms them.
 func judgeNew(r *web.Request) (warnings []string, plan string) {
 	settings, _ := parseSettings(r.PostForm.Get("settings")) // createForm reports the error
-	for _, c := range consequence.OfValues(consequence.Topic, settings) {
+	for _, c := range consequence.OfNewTopic(settings) {
 		warnings = append(warnings, c.Sentence())
 	}
 	return warnings, web.Fingerprint(warnings)

@@ -53,12 +53,21 @@ func (h *handlers) listPage(w http.ResponseWriter, r *web.Request, refused *web.
 	return h.render(w, r, "list.html", p, refused)
 }
 
+type deleteData struct {
+	topicview.Detail
+	Impossible bool
+}
+
 func (h *handlers) deletePage(w http.ResponseWriter, r *web.Request, refused *web.Problem) error {
 	t, err := topicview.Get(r.Context(), r.Caller, r.Name("topic"))
 	if err != nil {
 		return err
 	}
-	p := changePage("Delete "+t.Name, t.Name, t)
+	d := deleteData{Detail: t}
+	if err := topicview.CheckDeletion(r.Context(), r.Caller, t.Name); err != nil && !t.Internal {
+		d.Impossible, refused = true, web.ProblemOf(err)
+	}
+	p := changePage("Delete "+t.Name, t.Name, d)
 	p.Silent = t.Silent
 	return h.render(w, r, "delete.html", p, refused)
 }

@@ -9,6 +9,7 @@ import (
 	"gregor/broker/internal/operate/console/ui"
 	"gregor/broker/internal/operate/console/web"
 	"gregor/broker/internal/operate/inspect/topicview"
+	"gregor/internal/limits/units"
 	"gregor/internal/protocol"
 )
 
@@ -24,7 +25,7 @@ type handlers struct {
 // Routes returns the routes of the API and the pages.
 func Routes() []web.Route {
 	h := &handlers{templates: ui.NewTemplates(files, template.FuncMap{
-		"health": healthBadge, "internal": topicview.IsInternal,
+		"health": healthBadge, "internal": topicview.IsInternal, "holds": ui.Holds,
 		"last": func(next int64) int64 { return next - 1 },
 	})}
 	const topic = "/topics/{topic}"
@@ -92,6 +93,13 @@ func explain(r *web.Request) (protocol.TopicExplanation, error) {
 }
 
 func create(r *web.Request, t topicview.NewTopic, dryRun bool) (topicview.NewTopic, error) {
+	for name, value := range t.Settings {
+		plain, err := units.Convert(name, value)
+		if err != nil {
+			return t, web.BadRequest("%v", err)
+		}
+		t.Settings[name] = plain
+	}
 	made, err := topicview.Create(r.Context(), r.Caller, t, dryRun)
 	if dryRun {
 		return made, err

@@ -33,6 +33,8 @@
 // The script reloads each element with data-live and an id when the search box changes, and every few seconds if
 // [Page.Refresh] is set. Keep forms outside such elements.
 //
+// Each form with method="post" gets a hidden field by which a repeated submission is recognized; see [web.Form].
+//
 // # Functions
 //
 //	bytes, count, compact    1.5 MiB; 12,345; 12.3k (of any number or pointer to one; nil and NaN give a dash)
@@ -81,6 +83,7 @@
 //	                               .double two columns; label.check is a check box, div.actions holds the buttons
 //	form.toolbar, div.toolbar      controls in one row
 //	button, a.button               plain, or with .primary, .danger or .small; data-copy="text" copies
+//	[data-preview]                 hidden while the form with the "preview" button differs from what was previewed
 //	input[data-time]               a time without a zone is sent in the browser's zone, as pages show it
 //	pre, .mono, .muted, .sr-only   values, ids, secondary text, text for screen readers
 package ui

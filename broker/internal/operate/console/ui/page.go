@@ -2,6 +2,7 @@ package ui
 
 import (
 	"gregor/broker/internal/core/relay"
+	"gregor/internal/config/systemtopic"
 )
 
 // Section is an entry of the navigation.
@@ -44,6 +45,7 @@ type Page struct {
 	Crumbs  []Link              // the pages above this one
 	Tabs    []Link              // the pages beside this one
 	Silent  []relay.Unreachable // brokers whose part is missing
+	Note    string              // what is special about the subject of the page
 	Problem string              // why the submitted form was refused
 	Status  int                 // the HTTP status, if not 200
 	Refresh bool                // reload the data-live elements every few seconds
@@ -55,6 +57,9 @@ type Page struct {
 // TopicPage returns the heading, breadcrumbs and tabs that the pages of a topic share.
 func TopicPage(topic string, current Tab) Page {
 	page := Page{Title: topic, Section: Topics, Crumbs: []Link{{Text: "Topics", URL: "/topics"}}}
+	if holds := Holds(topic); holds != "" {
+		page.Note = "This topic holds " + holds + ", and is not meant for applications."
+	}
 	for _, tab := range []struct {
 		name Tab
 		path string
@@ -64,8 +69,16 @@ func TopicPage(topic string, current Tab) Page {
 	return page
 }
 
-// Navigation returns the links to all sections.
-func (p Page) Navigation() []Link {
+// Holds says what is kept in a topic that belongs to the brokers or the registry. It is empty for other topics.
+func Holds(topic string) string {
+	if t := systemtopic.Named(topic); t != nil {
+		return t.Holds
+	}
+	return ""
+}
+
+// Navigation returns the links to the sections that the user may open.
+func (v View) Navigation() []Link {
 	links := []Link{
 		{Text: string(Overview), URL: "/"},
 		{Text: string(Topics), URL: "/topics"},
@@ -73,12 +86,15 @@ func (p Page) Navigation() []Link {
 		{Text: string(Groups), URL: "/groups"},
 		{Text: string(Queues), URL: "/queues"},
 		{Text: string(Transactions), URL: "/transactions"},
-		{Text: string(Clients), URL: "/clients"},
-		{Text: string(Brokers), URL: "/brokers"},
-		{Text: string(Access), URL: "/users"},
+	}
+	if !v.Restricted {
+		links = append(links,
+			Link{Text: string(Clients), URL: "/clients"},
+			Link{Text: string(Brokers), URL: "/brokers"},
+			Link{Text: string(Access), URL: "/users"})
 	}
 	for i := range links {
-		links[i].Current = links[i].Text == string(p.Section)
+		links[i].Current = links[i].Text == string(v.Section)
 	}
 	return links
 }

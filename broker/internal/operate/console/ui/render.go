@@ -39,6 +39,7 @@ func NewTemplates(own fs.FS, funcs template.FuncMap) *Templates {
 // Render answers with the named file inside the layout. If the template fails, nothing has been written.
 func (t *Templates) Render(w http.ResponseWriter, r *web.Request, file string, page Page) error {
 	view := View{Page: page, User: r.User, ReadOnly: r.ReadOnly, path: r.URL.EscapedPath(), query: r.URL.Query()}
+	view.Restricted = r.Restricted
 	view.bootstrap = sync.OnceValues(func() (brokerview.Bootstrap, error) {
 		return brokerview.ClientBootstrap(r.Context(), r.Caller)
 	})

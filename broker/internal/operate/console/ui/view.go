@@ -12,9 +12,10 @@ import (
 // View is dot in every page's template: the Page and what is known of the request.
 type View struct {
 	Page
-	User     string // empty without login
-	ReadOnly bool   // the console refuses changes, so pages leave their forms out
-	Message  string // what the form before this page did
+	User       string // empty without login
+	ReadOnly   bool   // the console refuses changes, so pages leave their forms out
+	Restricted bool   // see web.Request
+	Message    string // what the form before this page did
 
 	path      string
 	query     url.Values

@@ -64,9 +64,11 @@ type Request struct {
 	User     string // empty if the console has no login
 	BasePath string // what precedes the console's paths behind a proxy; URL does not have it
 	ReadOnly bool
-	Memory   *Memory
-	AuditLog *audit.Log // see Audit
-	Outcome  Outcome    // set by Redirect, and when a page is rendered
+	// Restricted is set for a user of the pages who may not describe the cluster.
+	Restricted bool
+	Memory     *Memory
+	AuditLog   *audit.Log // see Audit
+	Outcome    Outcome    // set by Redirect, and when a page is rendered
 }
 
 // Segment turns any name into one segment of a path. Browsers and routers give "", ".", ".." and "/" a meaning of

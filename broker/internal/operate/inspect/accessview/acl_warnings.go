@@ -10,6 +10,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"gregor/broker/internal/core/api"
+	"gregor/broker/internal/core/controller"
 	"gregor/broker/internal/core/kafkaerr"
 	"gregor/broker/internal/core/relay"
 	"gregor/broker/internal/security/acl"
@@ -138,6 +139,14 @@ func (e edit) warningsOfForm() (warnings []string) {
 	if flaw := r.Flaw(); flaw != "" {
 		warnings = append(warnings, "This ACL never matches: "+flaw+".")
 	}
+	if aclOf(r).MakesAdministrator() {
+		warnings = append(warnings, fmt.Sprintf("This makes %.300s an administrator, who can change all users and ACLs, "+
+			"and so give itself every right.", r.Principal))
+	}
+	// A wildcard, and a space around the name, have warnings of their own.
+	if flaw := flawOfName(r); flaw != "" && !strings.Contains(r.Name, acl.Wildcard) && strings.TrimSpace(r.Name) == r.Name {
+		warnings = append(warnings, "This ACL never matches: "+flaw+". For several topics, add an ACL for each.")
+	}
 	if strings.Contains(r.Name, acl.Wildcard) && (r.Name != acl.Wildcard || r.Kind != acl.Literal) {
 		warnings = append(warnings, "The * is a wildcard only as a whole literal name. Use a prefix without it.")
 	}
@@ -146,4 +155,17 @@ func (e edit) warningsOfForm() (warnings []string) {
 		warnings = append(warnings, "The principal or the name has a space around it, which has to match too.")
 	}
 	return warnings
+}
+
+// flawOfName says why no topic matches the name of a rule, or is empty.
+func flawOfName(r acl.Rule) string {
+	name := r.Name
+	if r.Kind == acl.Prefixed && strings.Trim(name, ".") == "" { // only the whole name may not be dots
+		name = "a"
+	}
+	isWildcard := r.Kind == acl.Literal && name == acl.Wildcard
+	if r.Type != kmsg.ACLResourceTypeTopic || isWildcard || controller.CheckName(name) == nil {
+		return ""
+	}
+	return "no topic can have this name"
 }

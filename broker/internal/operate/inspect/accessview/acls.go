@@ -24,6 +24,15 @@ type ACL protocol.ACL
 type StoredACL struct {
 	ACL
 	Flaw string `json:"flaw,omitempty"` // why it never matches
+	// NoUser means that the principal is not a SCRAM user. It may still log in with a certificate or a token.
+	NoUser bool `json:"-"`
+}
+
+// MakesAdministrator reports whether the ACL lets its principal change ACLs, and so give itself every right.
+func (a ACL) MakesAdministrator() bool {
+	r, err := a.rule()
+	mayAlter := r.Operation == api.Alter || r.Operation == kmsg.ACLOperationAll
+	return err == nil && r.Permission == acl.Allow && r.Type == kmsg.ACLResourceTypeCluster && mayAlter
 }
 
 func aclOf(r acl.Rule) ACL {
@@ -100,9 +109,12 @@ func aclTable() listing.Table[StoredACL] {
 	}
 }
 
-// ACLs returns a page of the ACLs. The name of a row starts with its principal.
-func ACLs(ctx context.Context, c relay.Caller, q listing.Query) (listing.Page[StoredACL], error) {
+// ACLs returns a page of the ACLs, or of those of one principal. The name of a row starts with its principal.
+func ACLs(ctx context.Context, c relay.Caller, principal string, q listing.Query) (listing.Page[StoredACL], error) {
 	req := kmsg.NewPtrDescribeACLsRequest()
+	if principal != "" {
+		req.Principal = &principal
+	}
 	req.ResourceType, req.ResourcePatternType = kmsg.ACLResourceTypeAny, kmsg.ACLResourcePatternTypeAny
 	req.Operation, req.PermissionType = kmsg.ACLOperationAny, kmsg.ACLPermissionTypeAny
 	resp, err := relay.SendLocal[*kmsg.DescribeACLsResponse](ctx, c, req)
@@ -115,6 +127,14 @@ func ACLs(ctx context.Context, c relay.Caller, q listing.Query) (listing.Page[St
 	if err != nil {
 		return listing.Page[StoredACL]{}, err
 	}
+	users, err := describeUsers(ctx, c)
+	if err != nil {
+		return listing.Page[StoredACL]{}, err
+	}
+	known := map[string]bool{acl.Everyone: true, api.Anonymous().String(): true}
+	for _, u := range users {
+		known["User:"+u.Name] = true
+	}
 	var all []StoredACL
 	for _, r := range resp.Resources {
 		for _, e := range r.ACLs {
@@ -122,7 +142,7 @@ func ACLs(ctx context.Context, c relay.Caller, q listing.Query) (listing.Page[St
 				Pattern: acl.Pattern{Type: r.ResourceType, Kind: r.ResourcePatternType, Name: r.ResourceName},
 				Entry:   acl.Entry{Principal: e.Principal, Host: e.Host, Operation: e.Operation, Permission: e.PermissionType},
 			}
-			all = append(all, StoredACL{aclOf(rule), rule.Flaw()})
+			all = append(all, StoredACL{aclOf(rule), cmp.Or(rule.Flaw(), flawOfName(rule)), !known[rule.Principal]})
 		}
 	}
 	return aclTable().Page(all, q)

@@ -15,6 +15,7 @@ import (
 	"gregor/internal/admin"
 	"gregor/internal/admin/consequence"
 	"gregor/internal/config"
+	"gregor/internal/protocol"
 )
 
 // Resource is something that has settings.
@@ -161,8 +162,11 @@ func (r Resource) Change(ctx context.Context, c relay.Caller, changes map[string
 	return relay.ErrorOf(resp.Resources[0].ErrorCode, resp.Resources[0].ErrorMessage)
 }
 
-// Consequences returns a sentence for each dangerous one among changes, which are as for [Resource.Change].
-func (r Resource) Consequences(all Settings, changes map[string]*string) (sentences []string) {
+// Consequences returns a sentence for each dangerous one among changes, which are as for [Resource.Change]. If they
+// lower a retention, it also says what that deletes, and trim reports whether a trim would delete more.
+func (r Resource) Consequences(
+	ctx context.Context, c relay.Caller, all Settings, changes map[string]*string,
+) (sentences []string, trim bool) {
 	current, next := map[string]string{}, maps.Clone(changes)
 	for _, s := range all.Items {
 		if s.Value != nil {
@@ -176,10 +180,17 @@ func (r Resource) Consequences(all Settings, changes map[string]*string) (senten
 			next[s.Name] = s.Value
 		}
 	}
-	for _, c := range consequence.OfSettings(admin.ScopeOf(r.kind), current, next) {
-		sentences = append(sentences, c.Sentence())
+	found := consequence.OfSettings(admin.ScopeOf(r.kind), current, next)
+	if change, ok := admin.LoweredRetention(r.kind, r.name, changes, found); ok {
+		// A user without the right, or an invalid value, gets the error of the change itself.
+		if effect, err := relay.Ask(ctx, c, c.Cluster().Self, protocol.PreviewRetention, change); err == nil {
+			found, trim = append(found, admin.RetentionConsequences(effect)...), effect.Older > 0
+		}
 	}
-	return sentences
+	for _, one := range found {
+		sentences = append(sentences, one.Sentence())
+	}
+	return sentences, trim
 }
 
 // Lookup is all.Find for a key that a user has named, which need not be listed. A broker key that nobody knows is

@@ -64,6 +64,9 @@ func PlanCancel(ctx context.Context, c relay.Caller, selectors []string) (Plan, 
 		chosen[p.ID] = true
 	}
 	running = slices.DeleteFunc(running, func(m placement.Move) bool { return len(selectors) > 0 && !chosen[m.ID] })
+	if running, err = admin.PlanCancellation(ctx, adminrelay.Cluster(c), running); err != nil {
+		return Plan{}, err
+	}
 	plan, automatic := Plan{Warnings: []string{}, cancel: true}, brokerview.ReadMoves(ctx, c)
 	plan.Moves, plan.Silent = describe(ctx, c, running, automatic)
 	if slices.ContainsFunc(plan.Moves, func(m Move) bool { return m.Reason != "" }) && !automatic.Paused {

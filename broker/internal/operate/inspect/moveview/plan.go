@@ -82,6 +82,13 @@ func PlanMoves(ctx context.Context, c relay.Caller, t Target) (Plan, error) {
 		return Plan{}, err
 	}
 	plan := newPlan(ctx, c, moves)
+	for _, id := range api.Distinct(t.AwayFrom) {
+		hasReplica := func(p admin.Partition) bool { return slices.Contains(p.Replicas, id) }
+		if live := c.Cluster(); !live.IsLive(id) && !slices.ContainsFunc(selected, hasReplica) {
+			plan.Warnings = append(plan.Warnings, fmt.Sprintf("Broker %d is not running and has none of these replicas. "+
+				"Check its id; the running brokers are %v.", id, live.IDs()))
+		}
+	}
 	plan.Warnings = append(plan.Warnings, admin.RackWarnings(brokersExcept(c, nil), moves)...)
 	for _, found := range admin.MoveConsequences(moves) {
 		plan.Warnings = append(plan.Warnings, found.Sentence())

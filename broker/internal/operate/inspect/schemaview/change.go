@@ -31,6 +31,8 @@ type Registration struct {
 	Warnings   []string `json:"warnings"`
 	Version    int      `json:"version,omitempty"`
 	ID         int      `json:"id,omitempty"`
+	// Uncompared is set by a dry run for a subject without versions, whose name may be mistyped.
+	Uncompared bool `json:"-"`
 }
 
 // Add registers a schema, unless the subject has it. A dry run reports an incompatible schema in its result.
@@ -43,6 +45,10 @@ func Add(ctx context.Context, c relay.Caller, subject string, p Proposal, dryRun
 	v := sr.SubjectVersion{Subject: subject}
 	result.Warnings = append(result.Warnings, client.Warnings(ctx, v, s)...)
 	if dryRun {
+		_, err := client.SubjectVersions(ctx, subject)
+		if result.Uncompared = schemaclient.Code(err) == sr.ErrSubjectNotFound.Code; result.Uncompared {
+			result.Warnings = append(result.Warnings, fmt.Sprintf("the subject %.200q has no versions to compare with", subject))
+		}
 		checked, err := client.Check(ctx, v, s)
 		result.Compatible, result.Conflicts = checked.Is, append(result.Conflicts, checked.Messages...)
 		return result, kafkaError(err)

@@ -48,6 +48,12 @@ func Register(registry *relay.Registry, c Config) {
 	relay.Answer(registry, partitionsQuestion, l.partitions)
 	relay.AnswerLocally(registry, settingsQuestion, l.settings)
 	relay.Answer(registry, segmentsQuestion, l.segments)
+	relay.AnswerLocally(registry, deletionQuestion, l.checkDeletion)
+	relay.Answer(registry, retentionQuestion, l.previewRetention)
+	relay.AnswerWaiting(registry, protocol.PreviewRetention,
+		func(ctx context.Context, req api.Request, change protocol.RetentionChange) (protocol.RetentionEffect, error) {
+			return PreviewRetention(ctx, registry.Caller(req), change)
+		})
 	relay.AnswerWaiting(registry, tieringQuestion,
 		func(ctx context.Context, req api.Request, q protocol.Subject) (*Tiering, error) {
 			return GetTiering(ctx, registry.Caller(req), q.Name)

@@ -7,6 +7,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"gregor/broker/internal/core/api"
 	"gregor/broker/internal/core/kafkaerr"
 	"gregor/broker/internal/core/relay"
 	"gregor/broker/internal/operate/inspect/configview"
@@ -55,6 +56,29 @@ func Create(ctx context.Context, c relay.Caller, t NewTopic, dryRun bool) (NewTo
 
 // IsInternal reports whether the brokers keep their own state in a topic.
 func IsInternal(name string) bool { return systemtopic.IsInternal(name) }
+
+const deletionQuestion = relay.Question[string, struct{}]("topics.deletion")
+
+// CheckDeletion returns the error with which the controller would refuse to delete a topic that the brokers need.
+func CheckDeletion(ctx context.Context, c relay.Caller, name string) error {
+	_, err := relay.Ask(ctx, c, c.Cluster().Self, deletionQuestion, name)
+	return err
+}
+
+func (l *local) checkDeletion(_ context.Context, req api.Request, name string) (none struct{}, err error) {
+	t, err := l.find(req, api.Describe, name)
+	if err != nil {
+		return none, err
+	}
+	others := func(yield func(*config.Topic) bool) {
+		for _, other := range l.Catalog.Unsorted() {
+			if !yield(other.Config()) {
+				return
+			}
+		}
+	}
+	return none, systemtopic.Protected(l.Settings(), name).CheckDelete(l.Settings(), t.Config(), others)
+}
 
 // Delete deletes a topic with its records. Like `gregor topic delete`, it refuses internal topics.
 func Delete(ctx context.Context, c relay.Caller, name string) error {

@@ -118,6 +118,7 @@ func (s *session) apply(ctx context.Context, state *declared.State, mayDelete bo
 	change := admin.NothingToChange()
 	if len(plan.Changes) > 0 {
 		change = s.changeOf(plan)
+		change.Consequences = s.judgeRetention(ctx, plan.Changes)
 	}
 	if access := plan.Access(); len(access.AddACLs)+len(access.RemoveACLs)+len(access.SetPasswords) > 0 {
 		verdict, err := question.JudgeAccess(ctx, s.Session, access, *s.force || s.check) // a check only compares

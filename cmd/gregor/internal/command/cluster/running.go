@@ -110,6 +110,9 @@ func cancel(ctx context.Context, s *admin.Session, names []string) error {
 		return err
 	}
 	moves = slices.DeleteFunc(moves, func(m placement.Move) bool { return !selected(m.Topic) })
+	if moves, err = changes.PlanCancellation(ctx, s.Transport(), moves); err != nil {
+		return err
+	}
 	dirs, err := reassign.FindDirMoves(ctx, s)
 	if err != nil {
 		return err

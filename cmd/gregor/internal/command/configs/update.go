@@ -107,7 +107,7 @@ func (r Resource) Prepare(ctx context.Context, s *admin.Session, values map[stri
 	}
 	update.Consequences = r.judge(settings, values)
 	if len(update.Consequences) > 0 {
-		update.Consequences = append(update.Consequences, r.judgeOnFullDisk(ctx, s, settings, values)...)
+		update.Consequences = append(update.Consequences, r.judgeRetention(ctx, s, settings, values, update.Consequences)...)
 	}
 	return update, nil
 }

@@ -148,7 +148,7 @@ func deleteCommand(s *admin.Session) *cobra.Command {
 		Example:           "  gregor group delete billing --dry-run",
 		Args:              usage.Args,
 		ValidArgsFunction: s.Connection.CompleteGroups,
-		RunE: s.Run(func(ctx context.Context, args []string) error {
+		RunE: question.Run(s, func(ctx context.Context, args []string) error {
 			if topics != nil {
 				return deleteOffsets(ctx, s, admin.Unique(args), admin.Unique(topics))
 			}
@@ -170,10 +170,15 @@ func deleteGroups(ctx context.Context, s *admin.Session, names []string) error {
 			return err
 		}
 	}
+	warnings, err := judgeForQueues(ctx, s, groups, nil)
+	if err != nil {
+		return err
+	}
 	subject := terminal.Count(len(groups), "group")
 	return s.Execute(ctx, admin.Change{
 		Plan:         summaries(groups),
 		Show:         table(groups...),
+		Warnings:     warnings,
 		Consequences: admin.Consequences(consequence.DeleteGroup),
 		Question:     "Delete " + subject + " with all committed offsets?",
 		Apply: func(ctx context.Context) error {

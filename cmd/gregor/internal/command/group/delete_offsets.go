@@ -44,6 +44,10 @@ func deleteOffsets(ctx context.Context, s *admin.Session, names, topics []string
 			offsets += len(d.Partitions)
 		}
 	}
+	warnings, err := judgeForQueues(ctx, s, groups, topics)
+	if err != nil {
+		return err
+	}
 	lost := consequence.Of(consequence.DeleteGroup)
 	lost.Text = "a group that returns to the topic has no offsets there, so it may skip records or read them again"
 	subject := terminal.Count(offsets, "offset")
@@ -55,6 +59,7 @@ func deleteOffsets(ctx context.Context, s *admin.Session, names, topics []string
 				p.Row(d.Group, d.Topic, len(d.Partitions))
 			}
 		},
+		Warnings:     warnings,
 		Consequences: []consequence.Consequence{lost},
 		Question:     "Delete " + subject + "?",
 		Apply: func(ctx context.Context) error {

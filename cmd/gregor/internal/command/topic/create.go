@@ -116,7 +116,7 @@ func judgeNew(settings map[string]*string) []consequence.Consequence {
 	for key, value := range settings {
 		values[key] = *value
 	}
-	return consequence.OfValues(consequence.Topic, values)
+	return consequence.OfNewTopic(values)
 }
 
 // accepted returns the topics that the broker accepts, and an error for each of the others.

@@ -1,5 +1,5 @@
 // What the console adds to pages that already work without it: local times, copying, the theme switch, filtering
-// without a reload, and regions that refresh themselves.
+// without a reload, previews that an edit withdraws, and regions that refresh themselves.
 
 const refreshMillis = 5000;
 const typingMillis = 150;
@@ -99,6 +99,25 @@ function switchTheme() {
   } catch {
     // Storage is turned off: the choice lasts for this page.
   }
+}
+
+// Previews
+
+/**
+ * Hides the preview of a form, with the button that confirms it, while the form says something else.
+ * @param {HTMLFormElement} form
+ */
+function withdrawOnEdit(form) {
+  const valuesOf = (/** @type {HTMLFormElement} */ one) => new URLSearchParams(new FormData(one)).toString();
+  const previewed = form.cloneNode(true);
+  previewed.reset(); // the browser may already have put back what was typed on an earlier visit
+  const compare = () => {
+    const edited = valuesOf(form) !== valuesOf(previewed);
+    for (const preview of document.querySelectorAll("[data-preview]")) preview.hidden = edited;
+  };
+  form.addEventListener("input", compare);
+  form.addEventListener("change", compare);
+  addEventListener("pageshow", compare);
 }
 
 // Live regions
@@ -223,4 +242,5 @@ document.addEventListener("keydown", (event) => {
 });
 document.getElementById("theme")?.addEventListener("click", switchTheme);
 document.querySelectorAll("form[data-filter]").forEach(filterOnInput);
+document.querySelectorAll("form:has([data-previews])").forEach(withdrawOnEdit);
 document.querySelectorAll("#pause").forEach(refreshRegularly);
