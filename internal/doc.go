@@ -52,6 +52,7 @@
 //	schema/schemaclient  decodes and encodes records with the schemas of a registry
 //	schema/schemaid      the id by which a record names its schema
 //	schema/recordjson    reads records from JSON
+//	schema/headertext    a record header as a line of text, in commands and forms
 //
 // Look at these before you write a helper:
 //

@@ -111,6 +111,8 @@ func exampleOf(call *ast.CallExpr) advice.Line {
 			example = advice.Operand("-a")
 		case len(args) > 0 && args[len(args)-1] == "--at":
 			example = "2020-01-01T00:00:00Z"
+		case len(args) > 0 && args[len(args)-1] == "--key-hex":
+			example = "00ff"
 		case command == "repair" && example == "1":
 			example = []string{"set_aside", "delete"}[len(args)]
 		}

@@ -81,7 +81,7 @@ type Filter struct {
 	Texts      [][]byte `json:"texts,omitempty"`       // each is part of the value
 	IgnoreCase bool     `json:"ignore_case,omitempty"` // of Texts
 	Fields     [][]byte `json:"fields,omitempty"`      // PATH or PATH=VALUE
-	Headers    [][]byte `json:"headers,omitempty"`     // NAME, NAME=VALUE or "NAME: VALUE"
+	Headers    [][]byte `json:"headers,omitempty"`     // a name, or a header as package headertext reads it
 }
 
 // Empty reports whether every record meets the filter.

@@ -96,6 +96,11 @@ func produceRecord(b *browser, client outside) {
 	b.open("/topics/invoices")
 	b.see("No records")
 	b.follow("Produce a record")
+	// Enter in a field writes nothing, so what is typed after it still arrives.
+	eval[chromedp.Void](b, `document.addEventListener("submit", () => window.submitted = true)`)
+	eval[chromedp.Void](b, `document.querySelector("[name=record_key]").focus()`)
+	run(b, chromedp.KeyEvent("in\rvoice"))
+	b.waitFor(`document.querySelector("[name=record_key]")?.value == "invoice" && !window.submitted`)
 	b.fill("Produce", "record_key", "invoice-1", "record_value", `{"paid":true}`, "record_headers", "by: console")
 	b.audit("produce")
 	b.submitTwice("Produce")

@@ -57,6 +57,12 @@ func Code(err error) int {
 	return 0
 }
 
+// Forbidden reports whether the registry has said that the user may not see something.
+func Forbidden(err error) bool {
+	r, ok := errors.AsType[*Refusal](Plain(err))
+	return ok && r.Status == http.StatusForbidden
+}
+
 // Missing reports whether the registry has said that something does not exist, or that the user may not see it.
 func Missing(err error) bool {
 	r, ok := errors.AsType[*Refusal](Plain(err))

@@ -20,10 +20,12 @@ import (
 type Choice struct {
 	Key, Value               string // SUBJECT[:VERSION], or "" for none
 	KeyMessage, ValueMessage string // of a Protobuf schema, or "" for the first
+	// These accept a version that is soft-deleted.
+	KeyMayBeDeleted, ValueMayBeDeleted bool
 }
 
 // Empty reports whether nothing is chosen.
-func (c Choice) Empty() bool { return c == Choice{} }
+func (c Choice) Empty() bool { return cmp.Or(c.Key, c.Value, c.KeyMessage, c.ValueMessage) == "" }
 
 // Replaces reports whether a record header has to be dropped, because readers would prefer its id to the chosen one.
 func (c Choice) Replaces(header string) bool {
@@ -43,14 +45,14 @@ type partEncoder struct {
 
 // Encoder fetches the chosen schemas for the records of a topic. It registers nothing.
 func (r *Resolver) Encoder(ctx context.Context, topic string, c Choice) (e Encoder, err error) {
-	if e.key, err = r.partEncoder(ctx, topic, Key, c.Key, c.KeyMessage); err == nil {
-		e.value, err = r.partEncoder(ctx, topic, Value, c.Value, c.ValueMessage)
+	if e.key, err = r.partEncoder(ctx, topic, Key, c.Key, c.KeyMessage, c.KeyMayBeDeleted); err == nil {
+		e.value, err = r.partEncoder(ctx, topic, Value, c.Value, c.ValueMessage, c.ValueMayBeDeleted)
 	}
 	return e, err
 }
 
 func (r *Resolver) partEncoder(
-	ctx context.Context, topic string, part Part, target, message string,
+	ctx context.Context, topic string, part Part, target, message string, mayBeDeleted bool,
 ) (*partEncoder, error) {
 	if target == "" {
 		if message != "" {
@@ -62,7 +64,11 @@ func (r *Resolver) partEncoder(
 	if err != nil {
 		return nil, err
 	}
-	found, err := r.client.SchemaByVersion(ctx, v.Subject, cmp.Or(v.Version, Latest))
+	lookupCtx := ctx
+	if mayBeDeleted {
+		lookupCtx = sr.WithParams(ctx, sr.ShowDeleted)
+	}
+	found, err := r.client.SchemaByVersion(lookupCtx, v.Subject, cmp.Or(v.Version, Latest))
 	if err != nil {
 		return nil, Plain(err)
 	}

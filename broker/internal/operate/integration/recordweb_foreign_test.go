@@ -9,6 +9,8 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/twmb/franz-go/pkg/sr"
+
 	"gregor/broker/internal/testkit/brokertest"
 	"gregor/broker/internal/testkit/webtest"
 	"gregor/internal/keyhash"
@@ -121,6 +123,16 @@ func TestARecordIsSentAgainByteForByte(t *testing.T) {
 	f.Get("/topics/t?again=0-9").Want(404, "no record at offset 9")
 }
 
+func TestAnEditKeepsTheBytesAroundIt(t *testing.T) {
+	f := startRecordPages(t, 1)
+	f.writeRaw(0, []byte("k"), []byte("a\r\nb\nc\r\n"),
+		batch.RecordHeader{Key: "attempt", Value: []byte{0, 0, 0, 3}}, batch.RecordHeader{Key: "error", Value: []byte("x\r\n\tat 3")})
+	headers := copied(f.Get("/topics/t?again=0-0"), `name="record_headers"[^>]*>(.*?)</textarea>`)
+	f.sendAgain(0, "record_value", "A\r\nb\r\nc\r\n", "record_headers", strings.ReplaceAll(headers, "3", "4")+"\r\nurl=http://x")
+	f.Get(topicPath+"/records?offset=1&partition=0").Want(200, `"value":"A\r\nb\nc\r\n"`, `"value":"AAAABA=="`,
+		`"value":"x\r\n\tat 4"`, `"key":"url","key_encoding":"text","value":"http://x"`)
+}
+
 func TestAnEditedRecordKeepsItsSchemaAndMessage(t *testing.T) {
 	f := startWithRegistry(t)
 	text := `syntax = "proto3"; message A { int32 n = 1; } message B { int32 n = 2; }`
@@ -129,6 +141,12 @@ func TestAnEditedRecordKeepsItsSchemaAndMessage(t *testing.T) {
 	f.Post(topicPath+"?schema=t-value&message=B", `{"n":1}`).Want(200)
 	f.sendAgain(0, "record_value", `{"n":7}`)
 	f.want(f.Get(topicPath+"/0/records/1/value").Body, "\x00\x00\x00\x00\x01\x02\x02\x10\x07")
+
+	err = f.registry().Delete(t.Context(), sr.SubjectVersion{Subject: "t-value", Version: 1}, false)
+	brokertest.Must(t, err)
+	f.sendAgain(0, "record_value", `{"n":8}`)
+	f.want(f.Get(topicPath+"/0/records/2/value").Body, "\x00\x00\x00\x00\x01\x02\x02\x10\x08")
+	f.Form("/topics/t", "record_value", `{"n":9}`, "schema", "t-value:1").Want(404)
 }
 
 func TestMatchesAreDownloadedAsProduceReadsThem(t *testing.T) {

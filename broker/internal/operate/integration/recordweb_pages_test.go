@@ -53,12 +53,12 @@ func TestPagingAndSearchingWithoutScripts(t *testing.T) {
 func TestTheFormProducesAndRecordsStayText(t *testing.T) {
 	f := startRecordPages(t, 1)
 	const hostile = "</textarea><img src=x>\u202e"
-	f.Form("/topics/t", "record_key", hostile, "record_value", "a\r\n"+hostile, "record_headers", hostile+": "+hostile).
+	f.Form("/topics/t", "record_key", hostile, "record_value", "a\r\n"+hostile, "record_headers", fmt.Sprintf("%q: %s", hostile, hostile)).
 		Follow().Want(200, "partition 0 at offset 0", `&lt;img src=x&gt;\u202e`).Without("<img src=x", "\u202e")
 	f.want(*f.read("").Items[0].Value, "a\n"+hostile)
 	f.Get("/topics/t?format=hex").Want(200, "61 0a 3c").Without("<img src=x")
 
-	f.Form("/topics/t", "record_value", hostile, "record_headers", "x").Want(400, "has no colon", "&lt;/textarea&gt;")
+	f.Form("/topics/t", "record_value", hostile, "record_headers", "x").Want(400, "has no value", "&lt;/textarea&gt;")
 	f.Form("/topics/t", "record_value", "x", "record_encoding", "null").Want(400, "tombstone")
 	f.Form("/topics/t", "record_key", "k", "record_encoding", "null").Follow().Want(200, "at offset 1")
 	f.Form("/topics/t", "record_value", `{"n":12345678901234567890.10}`).Follow().

@@ -153,6 +153,6 @@ func TestProduceRefusesATextTombstoneAmongKeysWithASchema(t *testing.T) {
 	putKey(b, 0, avroJane, "secret")
 	c := b.Command(produce.Command)
 	c.Stdin = "jane:\n"
-	c.Fails("gregor topic erase --key jane t", words("t -K: -Z --timeout=1m")...)
+	c.Fails("gregor topic erase t --key jane", words("t -K: -Z --timeout=1m")...)
 	c.Output(words("t -K: -Z --partitioner java")...)
 }

@@ -5,7 +5,6 @@ import (
 	"errors"
 	"fmt"
 	"net/http"
-	"slices"
 	"strings"
 
 	"github.com/twmb/franz-go/pkg/kerr"
@@ -14,16 +13,15 @@ import (
 	"gregor/broker/internal/operate/inspect/recordview"
 	"gregor/broker/internal/operate/inspect/schemaview"
 	"gregor/internal/protocol"
+	"gregor/internal/schema/headertext"
 	"gregor/internal/schema/schemaclient"
-	"gregor/log/batch"
 )
 
-// original is a stored record that is sent again. A form cannot carry all bytes, such as a CR or a null header, so the
+// original is a stored record that is sent again. A form cannot carry all bytes, such as a CR or an empty key, so the
 // record is read again when the form returns, and what the user has not edited is taken from it.
 type original struct {
 	protocol.Record
-	form        produceForm // as it was opened
-	headerLines []string    // "" for those that have been taken
+	form produceForm // as it was opened
 }
 
 // readOriginal reads the record of the page's topic at PARTITION-OFFSET.
@@ -50,10 +48,11 @@ func readOriginal(r *web.Request, position string) (*original, error) {
 		Key:   o.formField(r, schemaclient.Key, o.Key, o.DecodedKey),
 		Value: o.formField(r, schemaclient.Value, o.Value, o.DecodedValue),
 	}
+	var lines []string
 	for _, h := range o.Headers {
-		o.headerLines = append(o.headerLines, headerLine(h))
+		lines = append(lines, headertext.Header{Name: string(h.Key.Data), Value: h.Value.Data}.String())
 	}
-	o.form.Headers = strings.Join(o.headerLines, "\n")
+	o.form.Headers = strings.Join(lines, "\n")
 	return o, nil
 }
 
@@ -80,28 +79,19 @@ func (o *original) formField(r *web.Request, part schemaclient.Part, stored prot
 	}
 }
 
-func headerLine(h protocol.Header) string {
-	return strings.TrimSpace(oneLine(h.Key.Size, h.Key) + ": " + oneLine(h.Value.Size, h.Value))
-}
-
-// takeHeader removes and returns the first header that the form has shown as line. The receiver may be nil.
-func (o *original) takeHeader(line string) (batch.RecordHeader, bool) {
-	if o == nil {
-		return batch.RecordHeader{}, false
-	}
-	i := slices.Index(o.headerLines, line)
-	if i < 0 {
-		return batch.RecordHeader{}, false
-	}
-	o.headerLines[i] = ""
-	return batch.RecordHeader{Key: string(o.Headers[i].Key.Data), Value: o.Headers[i].Value.Data}, true
-}
-
 // keepUnedited gives a record the stored bytes of a key or a value that was not edited, which then needs no schema. Such a
 // key also stays in its partition, however that was chosen.
 func (o *original) keepUnedited(f produceForm, record *recordview.NewRecord, schemas *schemaclient.Choice) {
-	if f.Value == o.form.Value {
+	// An edit keeps the record's own schema, which its readers can still get after a soft deletion.
+	schemas.KeyMayBeDeleted, schemas.ValueMayBeDeleted = f.Key.Schema == o.form.Key.Schema, f.Value.Schema == o.form.Value.Schema
+	isText := func(field formField) bool {
+		return field.Encoding != asBase64 && field.Encoding != nullValue && field.Schema == ""
+	}
+	switch {
+	case f.Value == o.form.Value:
 		record.Value, schemas.Value, schemas.ValueMessage = o.Value.Data, "", ""
+	case isText(f.Value) && isText(o.form.Value):
+		record.Value = append([]byte{}, restoreLineEnds(f.Value.Text, string(o.Value.Data))...)
 	}
 	if f.Key != o.form.Key {
 		return

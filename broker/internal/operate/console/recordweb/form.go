@@ -10,6 +10,7 @@ import (
 	"gregor/broker/internal/operate/console/web"
 	"gregor/broker/internal/operate/inspect/recordview"
 	"gregor/broker/internal/operate/inspect/schemaview"
+	"gregor/internal/schema/headertext"
 	"gregor/log/batch"
 )
 
@@ -83,7 +84,7 @@ func (f produceForm) submit(r *web.Request) (_ recordview.Result, err error) {
 			return recordview.Result{}, err
 		}
 	}
-	record, err := f.record(r, stored)
+	record, err := f.record(r)
 	if err != nil {
 		return recordview.Result{}, err
 	}
@@ -110,7 +111,7 @@ func (f produceForm) submit(r *web.Request) (_ recordview.Result, err error) {
 	return results[0], nil
 }
 
-func (f produceForm) record(r *web.Request, stored *original) (record recordview.NewRecord, err error) {
+func (f produceForm) record(r *web.Request) (record recordview.NewRecord, err error) {
 	keyEncoding, err := choice(r, "record_key_encoding", asText, asBase64)
 	if err == nil && f.Key.Text != "" {
 		record.Key, err = decodeText("the key", f.Key.Text, keyEncoding)
@@ -125,16 +126,11 @@ func (f produceForm) record(r *web.Request, stored *original) (record recordview
 		if line = strings.TrimSpace(line); line == "" {
 			continue
 		}
-		if header, ok := stored.takeHeader(line); ok {
-			record.Headers = append(record.Headers, header)
-			continue
+		h, err := headertext.Parse(line)
+		if err != nil {
+			return record, web.BadRequest("the header %.100q %v", line, err)
 		}
-		name, value, ok := strings.Cut(line, ":")
-		if !ok {
-			return record, web.BadRequest("the header %.100q has no colon; write it as name: value", line)
-		}
-		record.Headers = append(record.Headers,
-			batch.RecordHeader{Key: strings.TrimSpace(name), Value: append([]byte{}, strings.TrimSpace(value)...)})
+		record.Headers = append(record.Headers, batch.RecordHeader{Key: h.Name, Value: h.Value})
 	}
 	encoding, err := choice(r, "record_encoding", asText, asBase64, nullValue)
 	switch {

@@ -6,6 +6,7 @@ import (
 	"fmt"
 
 	"gregor/internal/protocol"
+	"gregor/internal/schema/headertext"
 	"gregor/log/batch"
 )
 
@@ -153,26 +154,39 @@ type header struct {
 	name        string
 	value       shown
 	hasValue    bool
-	null, empty bool // the value is the console's word for that
+	null, empty bool   // the value is that, or the console's word for it
+	wholeName   string // the condition, if it may as well be a name with a colon, such as ce:id
 }
 
-// parseHeader takes the form of gregor produce -H, and the one in which the console shows headers.
+// parseHeader takes a name, or a header as everywhere else.
 func parseHeader(text []byte) (header, error) {
-	name, value, hasValue := bytes.Cut(text, []byte("="))
-	ofConsole := bytes.Contains(name, []byte(": "))
-	if ofConsole {
-		name, value, hasValue = bytes.Cut(text, []byte(": "))
+	parsed, err := headertext.Parse(string(text))
+	switch {
+	case errors.Is(err, headertext.ErrNoValue):
+		return header{name: string(text)}, nil
+	case err != nil:
+		return header{}, err
 	}
-	if len(name) == 0 {
-		return header{}, errors.New("has no name; write NAME or NAME=VALUE")
+	h := header{
+		name: parsed.Name, value: parseShown(parsed.Value), hasValue: true,
+		null:  parsed.Value == nil || string(text) == parsed.Name+": null",
+		empty: string(text) == parsed.Name+": (empty)",
 	}
-	return header{
-		name: string(name), value: parseShown(value), hasValue: hasValue,
-		null: ofConsole && string(value) == "null", empty: ofConsole && string(value) == "(empty)",
-	}, nil
+	if parsed.Value == nil {
+		h.value = shown{} // which no value is
+	}
+	if !bytes.ContainsAny(text, "= ") {
+		h.wholeName = string(text)
+	}
+	return h, nil
 }
 
 func (h *header) match(m *Matcher, headers batch.Headers) bool {
+	if h.wholeName != "" {
+		if _, count := headers.Lookup(h.wholeName); count > 0 {
+			return true
+		}
+	}
 	last, count := headers.Lookup(h.name)
 	if count > 0 && (!h.hasValue || h.is(m, last)) {
 		return true
@@ -191,5 +205,5 @@ func (h *header) is(m *Matcher, value []byte) bool {
 	if value == nil {
 		return h.null
 	}
-	return h.empty && len(value) == 0 || h.value.is(m, value)
+	return (h.empty && len(value) == 0) || (len(h.value.readings) > 0 && h.value.is(m, value))
 }

@@ -138,8 +138,11 @@ func TestHeaders(t *testing.T) {
 		{Key: "empty", Value: []byte{}}, {Key: "ce:id", Value: []byte("\xff")},
 	}...)
 	for want, all := range map[bool][]string{
-		true:  {"hop", "hop=a", "hop: a", "hop=b=c: d", "hop: b=c: d", "null", "empty=", "ce:id=\xff"},
-		false: {"Hop", "hop=", "hop=b", "null=", "absent", "absent=", "empty=a"},
+		true: {
+			"hop", "hop=a", "hop: a", "hop:a", "hop = a", "hop=b=c: d", "hop: b=c: d", "null", "null: null", "null (null):",
+			"empty=", "empty: (empty)", "ce:id=\xff", "ce:id", "ce:id (hex): ff",
+		},
+		false: {"Hop", "hop=", "hop=b", "hop:b", "null=", "absent", "absent=", "empty=a", "empty (null):", "ce:other"},
 	} {
 		for _, header := range all {
 			if got := compile(t, protocol.Filter{Headers: conditions(header)}).Match(record); got != want {

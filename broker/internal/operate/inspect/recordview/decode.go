@@ -4,7 +4,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"net/http"
 	"sync/atomic"
 	"time"
 
@@ -94,9 +93,7 @@ func (d *decoder) valueAsJSON(r batch.Record) []byte {
 // keyAsJSON is for recordmatch.Matcher.DecodeKey.
 func (d *decoder) keyAsJSON(r batch.Record) []byte {
 	text, _, err := d.decode(d.field(&r, schemaclient.Key))
-	refusal, refused := errors.AsType[*schemaclient.Refusal](err)
-	hidden := refused && refusal.Status == http.StatusForbidden
-	if hidden || errors.Is(err, schemaclient.ErrUnavailable) || errors.Is(err, errOutOfTime) {
+	if schemaclient.Forbidden(err) || errors.Is(err, schemaclient.ErrUnavailable) || errors.Is(err, errOutOfTime) {
 		d.undecodedKey.Store(new(err))
 	}
 	return text // a key that no schema decodes is shown as its bytes

@@ -178,7 +178,7 @@ func (e *erasure) erase(ctx context.Context) error {
 	if len(pending) > 0 {
 		change.Consequences = admin.Consequences(consequence.EraseKey)
 		change.Question = fmt.Sprintf("Write %s to topic %q?", tombstones, topic)
-		change.Done = e.Advicef("Wrote %s. To check that the values are gone: %s", tombstones, eraseLine(e.query, "--check"))
+		change.Done = fmt.Sprintf("Wrote %s. To see whether the values are gone, repeat the command with --check.", tombstones)
 	}
 	asked := e.Previews()
 	change.Apply = func(ctx context.Context) error {

@@ -113,12 +113,11 @@ func (s *search) conclusion(
 }
 
 // eraseLine returns the command that erases the key of a query.
-func eraseLine(q protocol.SearchQuery, flags ...any) advice.Line {
-	args := []any{advice.Operand(q.Topic), "--key", string(q.Key)}
-	if !q.KeyAsShown {
-		args = []any{advice.Operand(q.Topic), "--key-hex", hex.EncodeToString(q.Key)}
+func eraseLine(q protocol.SearchQuery) advice.Line {
+	if q.KeyAsShown {
+		return advice.Command("topic erase", advice.Operand(q.Topic), "--key", string(q.Key))
 	}
-	return advice.Command("topic erase", append(args, flags...)...)
+	return advice.Command("topic erase", advice.Operand(q.Topic), "--key-hex", hex.EncodeToString(q.Key))
 }
 
 // listing remembers of the printed records what tells whether they show the state of their key.

@@ -6,7 +6,6 @@ import (
 	"errors"
 	"fmt"
 	"io"
-	"strings"
 
 	"github.com/spf13/cobra"
 	"github.com/twmb/franz-go/pkg/kgo"
@@ -15,6 +14,7 @@ import (
 	"gregor/cmd/gregor/internal/term/recordio"
 	"gregor/cmd/gregor/internal/term/terminal"
 	"gregor/cmd/gregor/internal/term/usage"
+	"gregor/internal/schema/headertext"
 )
 
 type options struct {
@@ -140,12 +140,12 @@ func (o *options) readFlags(c *cobra.Command) error {
 	if c.Flags().Changed("key") {
 		o.template.Key = []byte(o.key)
 	}
-	for _, header := range o.headers {
-		name, value, ok := strings.Cut(header, "=")
-		if !ok {
-			return fmt.Errorf("--header %q must have the form NAME=VALUE; for a null value, use --format json", header)
+	for _, text := range o.headers {
+		h, err := headertext.Parse(text)
+		if err != nil {
+			return fmt.Errorf("--header %q %w", text, err)
 		}
-		o.template.Headers = append(o.template.Headers, kgo.RecordHeader{Key: name, Value: []byte(value)})
+		o.template.Headers = append(o.template.Headers, kgo.RecordHeader{Key: h.Name, Value: h.Value})
 	}
 	o.parser.KeepJSON(o.schemas.Key != "", o.schemas.Value != "")
 	return o.schemas.checkFlags(c)

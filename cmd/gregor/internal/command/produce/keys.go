@@ -85,12 +85,12 @@ func (c *keyCheck) warn(text string) {
 }
 
 func (c *keyCheck) refuse(r *kgo.Record, reason string) error {
-	flag, key := "--key", string(r.Key)
+	topic, key := c.sender.settings.Topic, string(r.Key)
+	erase := advice.Command("topic erase", advice.Operand(topic), "--key", key)
 	if terminal.Escape(key) != key {
-		flag, key = "--key-hex", hex.EncodeToString(r.Key)
+		erase = advice.Command("topic erase", advice.Operand(topic), "--key-hex", hex.EncodeToString(r.Key))
 	}
-	return advice.Errorf("%s; erase the key with %s, or insist with --partitioner or --partition",
-		reason, advice.Command("topic erase", flag, key, advice.Operand(c.sender.settings.Topic)))
+	return advice.Errorf("%s; erase the key with %s, or insist with --partitioner or --partition", reason, erase)
 }
 
 // sampleKeys leaves out what cannot be read at the first attempt, since that is no reason not to write.
