@@ -44,8 +44,8 @@ func sameOffsetWarning(offset int64, moves []OffsetMove) string {
 			forward++
 		}
 	}
-	return fmt.Sprintf("Offset %d is another record in each of these %d partitions: the group goes back in %d of them, "+
-		"and forward in %d. To move only one, name it, as in %s-%d.",
+	return fmt.Sprintf("Offset %d means a different record in each of these %d partitions. The group goes back in %d "+
+		"of them, and forward in %d. To move only one, name it, as in %s-%d.",
 		offset, len(moves), back, forward, moves[0].Topic, moves[0].Partition)
 }
 
