@@ -1,23 +1,32 @@
 package protocol
 
-import "time"
+import (
+	"bytes"
+	"fmt"
+	"time"
+)
 
-// Both questions ask any broker for one step of a search. A broker that would ignore a filter does not know the second.
+// These questions ask any broker for one step of a search. A broker that would ignore a filter does not know the second,
+// and one that would ignore a range does not know the third.
 const (
 	Search         Question[SearchQuery, Found] = "records.search"
 	SearchFiltered Question[SearchQuery, Found] = "records.search.filtered"
+	SearchRange    Question[SearchQuery, Found] = "records.search.range"
 )
 
 // SearchEncodings is the same question for a client that relies on EveryEncoding, which a broker of 0.8 ignores.
 const SearchEncodings Question[SearchQuery, Found] = "records.search.encodings"
 
-// SearchQuery asks for the records that have a key and meet a filter. With a filter, a nil Key stands for any key.
-// Otherwise null keys are never found.
+// SearchQuery asks for the records that have a key and meet a filter. With a filter or a time, a nil Key stands for
+// any key. Otherwise null keys are never found.
 type SearchQuery struct {
 	Source
 	Key    []byte    `json:"key"`
 	Filter Filter    `json:"filter,omitzero"`
 	Since  time.Time `json:"since,omitzero"`
+	Until  time.Time `json:"until,omitzero"` // only records before it
+	// FromOffset leaves out the records below it, and needs a Partition.
+	FromOffset *int64 `json:"from_offset,omitempty,string"`
 	// Latest asks only for the last matching record; if several partitions have one, for the newest of those.
 	// A step then returns a record only if it is newer than what earlier steps have returned.
 	Latest bool   `json:"latest"`
@@ -29,6 +38,42 @@ type SearchQuery struct {
 	// EveryEncoding makes KeyAsShown find the keys that any schema decodes to Key, also beside a key with those very bytes.
 	// With the schema registry on, that takes a scan.
 	EveryEncoding bool `json:"every_encoding,omitempty"`
+}
+
+// HasTime reports whether the search has a start time or an end time.
+func (q SearchQuery) HasTime() bool { return !q.Since.IsZero() || !q.Until.IsZero() }
+
+// Question returns the name under which no broker ignores a part of q.
+func (q SearchQuery) Question() Question[SearchQuery, Found] {
+	switch {
+	case !q.Until.IsZero(), q.FromOffset != nil, q.HasTime() && q.Key == nil && q.Filter.Empty():
+		return SearchRange
+	case !q.Filter.Empty():
+		return SearchFiltered
+	}
+	return Search
+}
+
+// Scope returns the words that say where the search looks, each after a space. It is empty for a whole topic.
+func (q SearchQuery) Scope(zone *time.Location) (scope string) {
+	if q.Partition != nil {
+		scope += fmt.Sprintf(" in partition %d", *q.Partition)
+	}
+	if q.FromOffset != nil {
+		scope += fmt.Sprintf(" from offset %d", *q.FromOffset)
+	}
+	if !q.Since.IsZero() {
+		scope += " since " + q.Since.In(zone).Format(time.RFC3339)
+	}
+	if !q.Until.IsZero() {
+		scope += " before " + q.Until.In(zone).Format(time.RFC3339)
+	}
+	return scope
+}
+
+// KeyIsPadded reports whether a key that was typed or pasted has white space around it, which is hard to see.
+func (q SearchQuery) KeyIsPadded() bool {
+	return q.KeyAsShown && len(bytes.TrimSpace(q.Key)) < len(q.Key)
 }
 
 // Source is what is read, and how much of each record.
@@ -44,7 +89,8 @@ type Source struct {
 	Decode bool `json:"decode"`
 }
 
-// Found is the result of one step of a search.
+// Found is the result of one step of a search. The steps give the newest matches first, across all partitions. Those of
+// one partition always come in the order of their offsets, whatever their timestamps.
 type Found struct {
 	Gaps
 	Records []Record `json:"items"`

@@ -44,7 +44,7 @@ func TestPagingAndSearchingWithoutScripts(t *testing.T) {
 	f.want(shown(f.follow(f.Get("/topics/t?order=oldest&time=2&limit=2"), "Newer")), "[v3 v4]")
 
 	p = f.Get("/topics/t?key=k&limit=4").Want(200)
-	f.want(len(shown(p))+len(shown(f.follow(p, "Continue the search"))), 5)
+	f.want(len(shown(p))+len(shown(f.follow(p, "Older matches"))), 5)
 	f.want(shown(f.Get("/topics/t?key=k&latest=true")), "[v4]")
 	f.Get("/topics/t?key=x").Want(200, "No record has this key.")
 	f.Get("/topics/t?time=soon").Want(400, "must be a time", `value="soon"`)

@@ -2,7 +2,9 @@ package integration_test
 
 import (
 	"fmt"
+	"math/rand/v2"
 	"net/netip"
+	"slices"
 	"strings"
 	"testing"
 
@@ -44,12 +46,79 @@ func TestSearchByTextFieldHeaderAndBinaryKey(t *testing.T) {
 
 	// The form sends its blank fields too.
 	p := f.Get("/topics/t?key=&text=v&field=&header=&key_encoding=&since=&limit=1").Want(200, `name="text" value="v"`)
-	f.want(append(shown(p), shown(f.follow(p, "Continue the search"))...), "[v1 v0]")
+	f.want(append(shown(p), shown(f.follow(p, "Older matches"))...), "[v1 v0]")
 	f.follow(p, "Clear the search").Without("Matching records")
 	f.Get("/topics/t?field=%22%3E%3Cimg+x").Want(400, "no other comparisons", `value="&#34;&gt;&lt;img x"`).
 		Without("<img x")
-	f.Get("/topics/t?field=absent").Want(200, "not searched for fields", " data-gaps>")
-	f.Get("/topics/t?key=&text=&since=1h").Want(400, "nothing to search for")
+	f.Get("/topics/t?field=absent").Want(200, "not searched for fields")
+	f.Get("/topics/t?key=&text=&latest=true").Want(400, "nothing to search for")
+	f.Get("/topics/t?key=k+").Want(200, "No record has this key.", "ends with a space")
+}
+
+func TestTheNewestMatchesComeFirstAcrossPartitions(t *testing.T) {
+	f := startRecordPages(t, 3)
+	all := reversed(f.fill(rand.New(rand.NewPCG(3, 3)), func(n int) int64 { return 1000 + int64(n) }))
+	matching := func(wanted func(record) bool) string {
+		return page{Items: slices.DeleteFunc(slices.Clone(all), func(r record) bool { return !wanted(r) })}.values()
+	}
+	for query, want := range map[string]string{
+		"key=k1":                       matching(func(r record) bool { return *r.Key == "k1" }),
+		"text=1":                       matching(func(r record) bool { return strings.Contains(*r.Value, "1") }),
+		"since=1020&until=1050":        matching(func(r record) bool { return r.Millis >= 1020 && r.Millis < 1050 }),
+		"since=1040":                   matching(func(r record) bool { return r.Millis >= 1040 }),
+		"until=1009":                   matching(func(r record) bool { return r.Millis < 1009 }),
+		"key=k2&time=1030":             matching(func(r record) bool { return *r.Key == "k2" && r.Millis >= 1030 }),
+		"since=1&partition=1&offset=7": matching(func(r record) bool { return r.Partition == 1 && r.Offset >= 7 }),
+	} {
+		for _, limit := range []int{1, 4, 1000} {
+			query := fmt.Sprint(query, "&limit=", limit)
+			f.want(query+" "+f.walk(query).values(), query+" "+want)
+		}
+	}
+	f.Get(topicPath+"/records?since=2000&until=1000").Want(400, "is not after the start time")
+	f.Get(topicPath+"/records?key=k&offset=3").Want(400, "choose a partition")
+
+	p := f.Get("/topics/t?time=1020&until=1050&limit=20").Want(200, "Found 30 matches", ">20</span> of 30 matches")
+	f.follow(p, "Older matches").Want(200, "Found 30 matches", ">10</span> of 30 matches", "Newest matches").
+		Without("Older matches")
+}
+
+// A step that ends early must not give a match while another partition may still have a newer one.
+func TestMatchesStayInOrderWhenStepsEndEarly(t *testing.T) {
+	f := startRecordPages(t, 3)
+	r := rand.New(rand.NewPCG(4, 4))
+	var want []int64
+	for millis := int64(1); millis <= 60; millis++ {
+		key := "other"
+		if r.IntN(3) == 0 {
+			key, want = "wanted", slices.Insert(want, 0, millis)
+		}
+		f.write(r.Int32N(3), at(millis, key, "v"))
+	}
+	f.kafka.SetQuota(relay.ConsoleClientID, quota.Consume, 1) // which leaves each step one batch
+	search := func(key string) (timestamps []int64) {
+		caller := brokertest.Part[*relay.Registry](f.Broker).NewCaller(api.Anonymous(), netip.MustParseAddrPort("127.0.0.1:1"))
+		q := protocol.SearchQuery{Source: protocol.Source{Topic: "t", Cut: 10}, Limit: 9, Key: []byte(key)}
+		for range 500 {
+			found, err := recordview.Search(t.Context(), caller, q)
+			brokertest.Must(t, err)
+			for _, record := range found.Records {
+				timestamps = append(timestamps, record.Timestamp)
+			}
+			if found.Complete {
+				return timestamps
+			}
+			q.After = found.Next
+		}
+		t.Fatalf("the search stands still at %s", q.After)
+		return nil
+	}
+	f.want(search("wanted"), want)
+
+	// The headers of these batches are newer than each other's matches, so one batch never settles the order.
+	f.write(0, at(70, "late", "v"), at(90, "other", "v"))
+	f.write(1, at(71, "late", "v"), at(90, "other", "v"))
+	f.want(slices.Sorted(slices.Values(search("late"))), "[70 71]")
 }
 
 func TestSearchInEveryFormatAndCodec(t *testing.T) {

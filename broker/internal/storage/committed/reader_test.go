@@ -325,3 +325,55 @@ func BenchmarkScan(b *testing.B) {
 		}
 	}
 }
+
+// wrappingLog wraps the file of every slice anew, as a log does whose reads take turns on the disk.
+type wrappingLog struct{ *log.Log }
+
+type countedFile struct {
+	vfs.File
+	bytes *int64
+}
+
+func (f *countedFile) ReadAt(p []byte, pos int64) (int, error) {
+	*f.bytes += int64(len(p))
+	return f.File.ReadAt(p, pos)
+}
+
+func (l wrappingLog) Fetch(r log.FetchRequest) (log.Fetched, error) {
+	if trim := r.Trim; trim != nil {
+		r.Trim = func(s log.Slice) (int, bool, error) {
+			s.File = &countedFile{s.File, new(int64)}
+			return trim(s)
+		}
+	}
+	return l.Log.Fetch(r)
+}
+
+type countingFS struct {
+	vfs.FS
+	bytes int64
+}
+
+// Create is enough, because the active segment is read through the file that it was created with.
+func (fsys *countingFS) Create(name string) (vfs.File, error) {
+	file, err := fsys.FS.Create(name)
+	return &countedFile{file, &fsys.bytes}, err
+}
+
+func TestSmallBatchesAreReadBackwardAboutOnce(t *testing.T) {
+	const count = 20_000
+	fsys := &countingFS{FS: crashfs.New()}
+	l := openLog(t, fsys, "/t-0", log.Config{SegmentBytes: 1 << 30, IndexIntervalBytes: 4096})
+	for range count {
+		appendBatch(t, l, batch.Options{}, 1, 100)
+	}
+	fsys.bytes = 0
+	var r Reader
+	r.Backward(wrappingLog{l}, Segment{Span{0, count}}, ReadCommitted)
+	if got := len(batches(t, &r, math.MaxInt)); got != count {
+		t.Fatalf("got %d records, want %d", got, count)
+	}
+	if fsys.bytes < l.Size() || fsys.bytes > 2*l.Size() {
+		t.Errorf("%d bytes were read of a log of %d", fsys.bytes, l.Size())
+	}
+}

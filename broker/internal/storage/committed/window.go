@@ -133,10 +133,15 @@ func (w *window) readBetween(l Log, from, to int64) (size int, floor int64, err 
 	apart := false // the batches are in more than one chunk, or their segment has just left the disk
 	err = w.read(l, from, math.MaxInt, func(s log.Slice) int {
 		_, remote := s.File.(wholelog.Chunk)
-		apart = s.File != last.File && (remote || lastIsRemote)
+		// Each read may wrap a local file anew, so only its segment identifies it.
+		together := s.Segment() == last.Segment()
+		if remote || lastIsRemote {
+			together = s.File == last.File
+			apart = !together
+		}
 		size = s.Size
 		// After a gap that compaction has left at the end of a segment, last is in a later file.
-		if s.File == last.File {
+		if together {
 			size = int(last.Pos-s.Pos) + last.Size
 		}
 		if apart || size > max(maxWindow, s.FirstBatch) {

@@ -37,7 +37,7 @@ func TestFind(t *testing.T) {
 	c := b.Command(find.Command)
 	for args, want := range map[string]string{
 		"-k k": "c b a ", "-k k --latest": "c ", "-k k --since 210m": "c b ", "-k k -p1 -K:": "k:b ",
-		"-k k -p0 -c1":   "c ",
+		"-k k -p0 -c1": "c ", "-k k -c2": "c b ", "-k k --until 150m": "b a ", "--since 210m --to 90m": "c b ",
 		"--key-hex ff00": "binary ", "--key-base64 /wA=": "binary ", "--key=": "empty ", "-k gone": " old ",
 	} {
 		if got := strings.ReplaceAll(c.Output(strings.Fields("t "+args)...), "\n", " "); got != want {
@@ -57,6 +57,8 @@ func TestFind(t *testing.T) {
 		}
 	}
 	c.Fails("one of --key", "t")
+	c.Fails("ends with a space", "t", "-k", "k ")
+	c.Fails("no record matches before", "t", "--until", "5h")
 	c.Fails("one of --key", "t", "-k", "k", "--key-hex", "00")
 	c.Fails("hexadecimal", "t", "--key-hex", "0")
 	c.Fails("must be an age", "t", "-k", "k", "--since", "soon")

@@ -32,6 +32,7 @@ type exportedLine struct {
 func exportURL(r *web.Request) string {
 	query := r.URL.Query()
 	query.Del("after")
+	query.Del("seen")
 	return ui.TopicURL(r.Name("topic")) + exportPath + "?" + filledIn(query).Encode()
 }
 
@@ -40,7 +41,7 @@ func exportURL(r *web.Request) string {
 func export(w http.ResponseWriter, r *web.Request) error {
 	conditions, d := filledIn(conditionsOf(r)), apiDefaults()
 	if len(conditions) == 0 {
-		return web.BadRequest("there is nothing to search for; enter a key, a text, a JSON field or a header")
+		return errNoSearch()
 	}
 	d.keyAsShown = true
 	q, err := searchOf(r, conditions, d)

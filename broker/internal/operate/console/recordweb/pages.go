@@ -48,26 +48,23 @@ func newPages() pages {
 
 // screen is the data of records.html.
 type screen struct {
-	Topic      string
-	Summary    *summary // nil unless the topic has just been opened
-	Format     string
-	Rows       []row
-	Gaps       protocol.Gaps
-	Partitions int              // 0 if unknown
-	Page       *recordview.Page // set after a read
-	Found      *protocol.Found  // set after a search
-	// KeepSearching says that a search has stopped only because its step was over.
-	KeepSearching bool
-	Latest        bool
-	IgnoreCase    bool
-	Conditions    url.Values // of the search, without empty ones
-	Nearest       string     // the offset to offer instead of one outside the log
-	TailURL       string
-	TailFrom      string // the position after Rows, if new records belong on top of them
-	Form          produceForm
-	Order         string // of the table, for the links to other pages
-	ExportURL     string // set after a search
-	HasRegistry   bool
+	Topic       string
+	Summary     *summary // nil unless the topic has just been opened
+	Format      string
+	Rows        []row
+	Gaps        protocol.Gaps
+	Partitions  int              // 0 if unknown
+	Page        *recordview.Page // set after a read
+	Found       *matches         // set after a search
+	Latest      bool
+	IgnoreCase  bool
+	Conditions  url.Values // of the search, without empty ones
+	Nearest     string     // the offset to offer instead of one outside the log
+	TailURL     string
+	TailFrom    string // the position after Rows, if new records belong on top of them
+	Form        produceForm
+	Order       string // of the table, for the links to other pages
+	HasRegistry bool
 
 	readOnly bool
 }
@@ -109,9 +106,6 @@ func (s *screen) Inputs(name string) []string {
 func (s *screen) InputsAndBlank(name string) []string {
 	return slices.Concat(s.Conditions[name], []string{""})
 }
-
-// Searched returns the number of offsets that the search has behind it.
-func (s *screen) Searched() int64 { return s.Found.Total - s.Found.Remaining }
 
 func (p pages) show(w http.ResponseWriter, r *web.Request) error {
 	return p.render(w, r, produceForm{}, nil)
@@ -181,21 +175,13 @@ func (s *screen) load(r *web.Request) (err error) {
 	if err != nil {
 		return err
 	}
-	if len(s.Conditions) == 0 {
-		if r.Param("since") != "" || s.Latest {
-			return web.BadRequest("there is nothing to search for; enter a key, a text, a JSON field or a header")
-		}
-		return s.read(r, q)
+	switch {
+	case len(s.Conditions) > 0:
+		return s.search(r, q, d)
+	case s.Latest:
+		return errNoSearch()
 	}
-	found, err := search(r, s.Conditions, d)
-	if err != nil {
-		return err
-	}
-	s.Found, s.Gaps, s.Partitions = &found, found.Gaps, found.Partitions
-	s.KeepSearching = found.Remaining > 0 && len(found.Unavailable) == 0 && (s.Latest || len(found.Records) < q.Limit)
-	s.ExportURL = exportURL(r)
-	s.setRows(q, found.Records)
-	return nil
+	return s.read(r, q)
 }
 
 // read loads a page. The links "Older" and "Newer" decide the direction of reading, and "order" that of the table. From an

@@ -41,15 +41,19 @@ func readJSON(w http.ResponseWriter, r *web.Request) error {
 		return err
 	}
 	if conditions := conditionsOf(r); len(conditions) > 0 {
-		found, err := search(r, conditions, apiDefaults())
+		q, err := searchOf(r, conditions, apiDefaults())
+		if err != nil {
+			return err
+		}
+		found, err := recordview.Search(r.Context(), r.Caller, q)
 		if err != nil {
 			return err
 		}
 		return web.JSON(w, http.StatusOK, foundJSON{encodeRecords(found.Records), found})
 	}
-	if r.Param("since") != "" || r.URL.Query().Has("latest") {
-		return web.BadRequest("since and latest belong to a search; add a key, text, field or header, " +
-			"or use time and order=newest")
+	if r.URL.Query().Has("latest") {
+		return web.BadRequest("latest belongs to a search; add a key, text, field, header, since or until, " +
+			"or use order=newest")
 	}
 	q, err := queryOf(r, apiDefaults())
 	if err != nil {

@@ -8,14 +8,21 @@ import (
 	"strings"
 
 	"gregor/broker/internal/operate/console/web"
-	"gregor/broker/internal/operate/inspect/recordview"
 	"gregor/internal/protocol"
 )
+
+// errNoSearch refuses a parameter that only a search has.
+func errNoSearch() error {
+	return web.BadRequest("there is nothing to search for; enter a key, a text, a JSON field, a header or a time range")
+}
 
 // conditionsOf returns the parameters that make a request a search.
 func conditionsOf(r *web.Request) url.Values {
 	query := r.URL.Query()
 	maps.DeleteFunc(query, func(name string, _ []string) bool {
+		if name == "since" || name == "until" {
+			return strings.TrimSpace(query.Get(name)) == ""
+		}
 		return !slices.Contains([]string{"key", "text", "field", "header"}, name)
 	})
 	return query
@@ -34,24 +41,13 @@ func filledIn(conditions url.Values) url.Values {
 	return filled
 }
 
-// search takes a step of the search that the conditions and the other parameters describe.
-func search(r *web.Request, conditions url.Values, d defaults) (protocol.Found, error) {
-	q, err := searchOf(r, conditions, d)
-	if err != nil {
-		return protocol.Found{}, err
-	}
-	return recordview.Search(r.Context(), r.Caller, q)
-}
-
+// searchOf returns the search that the conditions and the other parameters describe.
 func searchOf(r *web.Request, conditions url.Values, d defaults) (q protocol.SearchQuery, err error) {
 	page, err := queryOf(r, d)
 	if err != nil {
 		return q, err
 	}
-	if page.Offset != nil || !page.Time.IsZero() {
-		return q, web.BadRequest("a search begins at the end and takes no offset or time; use since")
-	}
-	q = protocol.SearchQuery{Source: page.Source, Limit: page.Limit, After: r.Param("after")}
+	q = protocol.SearchQuery{Source: page.Source, Limit: page.Limit, After: r.Param("after"), FromOffset: page.Offset}
 	if conditions.Has("key") {
 		q.Key, err = decodeKey(r, conditions.Get("key"))
 		q.KeyAsShown = d.keyAsShown && r.Param("key_encoding") == ""
@@ -61,6 +57,15 @@ func searchOf(r *web.Request, conditions url.Values, d defaults) (q protocol.Sea
 	}
 	if err == nil {
 		q.Since, err = r.Time("since")
+	}
+	if err == nil && !page.Time.IsZero() {
+		if !q.Since.IsZero() {
+			return q, web.BadRequest("time and since both give the start of a search; leave one of them out")
+		}
+		q.Since = page.Time
+	}
+	if err == nil {
+		q.Until, err = r.Time("until")
 	}
 	if err == nil {
 		q.Latest, err = r.Bool("latest")

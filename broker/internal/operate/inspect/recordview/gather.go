@@ -22,6 +22,8 @@ type gathered struct {
 	bytes      int64
 	exhausted  bool
 	notJSON    bool
+	unordered  bool
+	matches    int64
 	busy       time.Duration // of the broker that took longest
 }
 
@@ -40,13 +42,7 @@ func gather(ctx context.Context, c relay.Caller, l layout, in stepRequest) (gath
 	delete(byLeader, replica.NoLeader)
 
 	leaders := slices.Sorted(maps.Keys(byLeader))
-	question := askStep
-	if in.ShownKey != nil {
-		question = askShownKeyStep
-	} else if !in.Filter.Empty() {
-		question = askFilteredStep
-	}
-	replies, silent, err := relay.AskEach(ctx, c, leaders, question, func(id int32) stepRequest {
+	replies, silent, err := relay.AskEach(ctx, c, leaders, in.question(), func(id int32) stepRequest {
 		own := in
 		own.Partitions = byLeader[id]
 		return own
@@ -65,6 +61,13 @@ func gather(ctx context.Context, c relay.Caller, l layout, in stepRequest) (gath
 		out.exhausted = out.exhausted || reply.Value.Exhausted
 		out.notJSON = out.notJSON || reply.Value.NotJSON
 		out.busy = max(out.busy, reply.Value.Busy)
+		out.unordered = out.unordered || reply.Value.Unordered
+		out.matches += reply.Value.Matches
+	}
+	for _, reply := range replies {
+		if frontier := reply.Value.Frontier; frontier != nil {
+			selected.dropAfter(*frontier)
+		}
 	}
 	selected.putBack(out.partitions)
 	slices.SortFunc(out.partitions, func(a, b progress) int { return cmp.Compare(a.Partition, b.Partition) })

@@ -23,7 +23,7 @@ const (
 	toDownload purpose = "value"
 	toSearch   purpose = "search"
 	toTail     purpose = "tail"
-	toContinue purpose = "" // a tail, which is in the audit log already
+	toContinue purpose = "" // a tail or a search, which is in the audit log already
 	toProduce  purpose = "produce"
 )
 
@@ -97,6 +97,12 @@ func (l layout) checkPartition(n int32) error {
 			"topic %s has no partition %d; choose one from 0 to %d", l.Topic, n, len(l.Leaders)-1)
 	}
 	return nil
+}
+
+func (l layout) needsPartition(offset int64) error {
+	return kafkaerr.New(kerr.InvalidRequest,
+		"each of the %d partitions of %s has its own offsets; choose a partition for offset %d",
+		len(l.Leaders), l.Topic, offset)
 }
 
 func (l layout) noLeader(partition int32) error {

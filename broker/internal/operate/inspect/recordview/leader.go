@@ -70,11 +70,13 @@ func Register(registry *relay.Registry, c Config) {
 	relay.Answer(registry, askStep, s.step)
 	relay.Answer(registry, askFilteredStep, s.step)
 	relay.Answer(registry, askShownKeyStep, s.step)
+	relay.Answer(registry, askRangeStep, s.step)
 	relay.AnswerLocally(registry, produce.AskKeySample, s.sampleKeys)
 	relay.AnswerWaiting(registry, askWait, s.wait)
 	relay.AnswerWaiting(registry, protocol.Search, s.search)
 	relay.AnswerWaiting(registry, protocol.SearchFiltered, s.search)
 	relay.AnswerWaiting(registry, protocol.SearchEncodings, s.search)
+	relay.AnswerWaiting(registry, protocol.SearchRange, s.search)
 }
 
 func (s *server) search(ctx context.Context, req api.Request, q protocol.SearchQuery) (protocol.Found, error) {

@@ -95,7 +95,7 @@ func (s *scan) readGroup(l wholelog.Log, group []piece) (more bool, err error) {
 			s.await(&helpers[i])
 		}
 	}()
-	budget := s.ScanBytes - s.scanned
+	budget := min(s.ScanBytes, s.turn.end) - s.scanned
 	for i, p := range group {
 		h, limit := &helpers[i], 2*p.bytes
 		h.clear, budget = p.To, budget-limit

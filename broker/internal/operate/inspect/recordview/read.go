@@ -129,9 +129,7 @@ func (q Query) request(l layout) (stepRequest, error) {
 	switch {
 	case q.From != nil:
 	case q.Offset != nil && len(partitions) > 1:
-		return in, kafkaerr.New(kerr.InvalidRequest,
-			"each of the %d partitions of %s has its own offsets; choose a partition for offset %d",
-			len(partitions), l.Topic, *q.Offset)
+		return in, l.needsPartition(*q.Offset)
 	case q.Offset != nil && q.NewestFirst:
 		start = after(*q.Offset)
 	case q.Offset != nil:

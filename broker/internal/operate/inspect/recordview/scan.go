@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"context"
 	"errors"
+	"math"
 	"slices"
 	"time"
 
@@ -20,8 +21,8 @@ import (
 // loadTime is how long a step waits for tiered storage.
 const loadTime = 1500 * time.Millisecond
 
-// scan is a step in progress. It reads one partition after the other, so that it needs one buffer for any number of
-// them, and leaves a partition as soon as its records cannot be among those that are selected.
+// scan is a step in progress. It reads one partition at a time, so that it needs one buffer for any number of them, and
+// leaves a partition as soon as its records cannot be among those that are selected.
 type scan struct {
 	stepRequest
 	ctx       context.Context
@@ -35,12 +36,15 @@ type scan struct {
 	selected  selection
 	scanned   int64 // bytes
 	exhausted bool  // a batch was left unread for lack of time or bytes
+	counted   int64 // matches, with Count
 
 	// The current partition.
 	at        *progress
 	found     []ranked
 	foundSize int
+	lastRank  int64   // of its last match
 	matches   []match // in the current batch
+	turn      turn
 }
 
 // match is a record that has not been copied yet.
@@ -62,31 +66,47 @@ func (server *server) runStep(
 		stepRequest: in, ctx: ctx, deadline: began.Add(stepTime), reader: reader, server: server,
 		loading: loading, matcher: m, decoder: d, selected: newSelection(in),
 	}
-	partitions := make([]progress, len(in.Partitions))
-	for i, from := range in.Partitions {
-		s.at, s.found, s.foundSize = &partitions[i], s.found[:0], 0
-		s.at.Partition = from.Partition
-		if err := s.readPartition(t, from); err != nil {
-			s.at.fail(err)
+	out := stepResult{Partitions: make([]progress, len(in.Partitions))}
+	if in.isSearch() && !in.Latest && !in.Count {
+		out.Frontier, out.Unordered = s.mergePartitions(t, out.Partitions)
+	} else {
+		for i, from := range in.Partitions {
+			if l, ok := s.openPartition(t, from, &out.Partitions[i]); ok {
+				s.takeTurn(l, &out.Partitions[i], bestRank, turn{rival: math.MaxInt64, end: math.MaxInt64})
+			}
 		}
-		s.selected.add(s.found)
 	}
-	s.selected.putBack(partitions)
-	return stepResult{
-		Records: s.selected.records, Partitions: partitions,
-		Bytes: s.scanned, Busy: time.Since(began), Exhausted: s.exhausted, NotJSON: s.notJSON || s.matcher.NotJSON(),
-	}
+	s.selected.putBack(out.Partitions)
+	out.Records, out.Matches, out.Bytes, out.Busy = s.selected.records, s.counted, s.scanned, time.Since(began)
+	out.Exhausted, out.NotJSON = s.exhausted, s.notJSON || s.matcher.NotJSON()
+	return out
 }
 
-func (s *scan) readPartition(t *replica.Topic, from position) error {
+// openPartition fills in at, with an error if it reports false.
+func (s *scan) openPartition(t *replica.Topic, from position, at *progress) (l wholelog.Log, ok bool) {
+	s.at = at
+	at.Partition = from.Partition
 	p, err := readable(t, from.Partition)
+	if err == nil {
+		l = wholelog.Searching(s.loading, p)
+		err = s.open(l, from.Offset)
+	}
 	if err != nil {
-		return err
+		at.fail(err)
 	}
-	l := wholelog.Searching(s.loading, p)
-	if err := s.open(l, from.Offset); err != nil {
-		return err
+	return l, err == nil
+}
+
+// takeTurn reads on in a partition, and adds what it finds to the selection.
+func (s *scan) takeTurn(l wholelog.Log, at *progress, lastRank int64, limits turn) {
+	s.at, s.found, s.foundSize, s.lastRank, s.turn = at, s.found[:0], 0, lastRank, limits
+	if err := s.readPartition(l); err != nil {
+		at.fail(err)
 	}
+	s.selected.add(s.found)
+}
+
+func (s *scan) readPartition(l wholelog.Log) error {
 	if !s.Backward {
 		return s.readForward(l)
 	}
@@ -97,7 +117,7 @@ func (s *scan) readPartition(t *replica.Topic, from position) error {
 	if s.isSearch() {
 		read = s.search
 	}
-	segments := committed.Segments(p.Log, committed.Span{From: s.at.Readable.From, To: s.at.Next})
+	segments := committed.Segments(l.Log, committed.Span{From: s.at.Readable.From, To: s.at.Next})
 	if all, err := read(l, segments); !all || err != nil {
 		return err
 	}
@@ -112,7 +132,7 @@ func (s *scan) tooOld(l wholelog.Log) bool {
 		return false
 	}
 	newest, ok := committed.BatchTime(l, s.at.Next-1)
-	return ok && !s.selected.admits(s.selected.rank(newest, nil))
+	return ok && !s.selected.admits(s.selected.rank(newest, bestRank))
 }
 
 // open finds the bounds of the current partition and the position within them.
@@ -131,6 +151,7 @@ func (s *scan) open(l wholelog.Log, offset int64) (err error) {
 		}
 		bounds.From = min(max(bounds.From, from), bounds.To)
 	}
+	bounds.From = min(max(bounds.From, s.Floor), bounds.To)
 	if offset > max(high, bounds.To) || s.Backward && offset > bounds.To {
 		offset = bounds.To
 	}
@@ -143,11 +164,9 @@ func (s *scan) open(l wholelog.Log, offset int64) (err error) {
 
 // mayGoOn reports whether another batch may be read. The first always may, so that every step makes progress.
 func (s *scan) mayGoOn() bool {
-	if s.isSearch() && !s.Latest && s.selected.full() {
-		return false // other partitions might have newer matches, but looking for them could take minutes
-	}
 	s.exhausted = s.scanned > 0 && (s.scanned >= s.ScanBytes || s.ctx.Err() != nil || time.Now().After(s.deadline))
-	return !s.exhausted
+	s.turn.paused = s.exhausted || s.scanned >= s.turn.end || s.lastRank > s.turn.rival
+	return !s.turn.paused
 }
 
 // nextBatch moves the reader on and counts what it has read.
@@ -160,7 +179,7 @@ func (s *scan) nextBatch() bool {
 
 // rank returns the rank of the partition's next record, and whether that can be selected.
 func (s *scan) rank(timestamp int64) (int64, bool) {
-	rank := s.selected.rank(timestamp, s.found)
+	rank := s.selected.rank(timestamp, s.lastRank)
 	return rank, !s.partitionFull() && s.selected.admits(rank)
 }
 
@@ -180,6 +199,7 @@ func (s *scan) copy(from *batch.Record) protocol.Record {
 func (s *scan) keep(record protocol.Record, rank int64) {
 	s.found = append(s.found, ranked{record, rank})
 	s.foundSize += recordSize(&record)
+	s.lastRank = rank
 }
 
 func (s *scan) readForward(l wholelog.Log) error {
@@ -249,6 +269,10 @@ func (s *scan) findMatches() (all bool) {
 		if !s.wants(&s.matcher, &record) {
 			continue
 		}
+		if s.Count {
+			s.counted++
+			continue
+		}
 		if len(s.matches) == 2*s.Records {
 			s.matches, all = slices.Delete(s.matches, 0, s.Records), false
 		}
@@ -259,8 +283,9 @@ func (s *scan) findMatches() (all bool) {
 
 // wants reports whether a record is searched for. Each goroutine passes a matcher of its own.
 func (s *scan) wants(m *recordmatch.Matcher, r *batch.Record) bool {
-	return (s.Key == nil || r.Key != nil && bytes.Equal(r.Key, s.Key)) && (s.Since == 0 || r.Timestamp >= s.Since) &&
-		m.Match(r)
+	hasKey := s.Key == nil || (r.Key != nil && bytes.Equal(r.Key, s.Key))
+	inRange := (s.Since == 0 || r.Timestamp >= s.Since) && (s.Before == nil || r.Timestamp < *s.Before)
+	return hasKey && inRange && m.Match(r)
 }
 
 // keepMatches keeps the matches that can be selected, the newest first, and reports whether the partition is to be
@@ -275,7 +300,7 @@ func (s *scan) keepMatches() (more bool) {
 	copies := s.copyMatches(s.matches[first:])
 	first = len(s.matches) - len(copies)
 	for _, record := range slices.Backward(copies) {
-		s.keep(record, s.selected.rank(record.Timestamp, s.found))
+		s.keep(record, s.selected.rank(record.Timestamp, s.lastRank))
 		s.at.Next = record.Offset
 	}
 	if s.Latest { // this partition has had its say, and the others need only be searched for something newer

@@ -8,6 +8,9 @@ import (
 	"strings"
 	"time"
 
+	"github.com/twmb/franz-go/pkg/kerr"
+
+	"gregor/broker/internal/core/kafkaerr"
 	"gregor/broker/internal/core/prose"
 	"gregor/broker/internal/core/relay"
 	"gregor/internal/keyhash"
@@ -17,8 +20,8 @@ import (
 // notJSONMark ends Found.Next once NotJSON is set, so that the last step can still say it.
 const notJSONMark = "-"
 
-// Search takes one step of a search, in which each leader scans its partitions from their newest segment backward, for
-// at most a second. It ends early with ctx.
+// Search takes one step of a search, in which each leader scans its partitions backward for at most a second. It ends
+// early with ctx.
 func Search(ctx context.Context, c relay.Caller, q protocol.SearchQuery) (protocol.Found, error) {
 	l, err := layoutOf(ctx, c, q.Topic, toSearch)
 	if err != nil {
@@ -28,6 +31,22 @@ func Search(ctx context.Context, c relay.Caller, q protocol.SearchQuery) (protoc
 		return searchShownKey(ctx, c, l, q)
 	}
 	return searchStep(ctx, c, l, q)
+}
+
+// CountRest counts the matches that follow a step of a search, whose Next is in q.After. It takes one step, and reports
+// whether that has covered all of them.
+func CountRest(ctx context.Context, c relay.Caller, q protocol.SearchQuery) (matches int64, all bool) {
+	l, err := layoutOf(ctx, c, q.Topic, toContinue)
+	if err != nil {
+		return 0, false
+	}
+	in, err := searchRequest(inCurrentPass(q), l)
+	if err != nil {
+		return 0, false
+	}
+	in.Count = true
+	g, err := gather(ctx, c, l, in)
+	return g.matches, err == nil && !g.exhausted && len(g.Unavailable) == 0
 }
 
 // searchStep compares keys as they are shown if q.KeyAsShown is set, and otherwise as they are stored.
@@ -63,6 +82,9 @@ func searchStep(ctx context.Context, c relay.Caller, l layout, q protocol.Search
 		}
 	}
 	found.Summary = summarize(q, found)
+	if g.unordered {
+		found.Summary += " A quota or the broker's load has cut this step short, so newer matches may follow."
+	}
 	return found, nil
 }
 
@@ -77,11 +99,11 @@ func searchRequest(q protocol.SearchQuery, l layout) (stepRequest, error) {
 	if q.KeyAsShown {
 		in.Key, in.ShownKey = nil, q.Key
 	}
+	if err := in.setRange(q, l); err != nil {
+		return in, err
+	}
 	if !in.isSearch() {
 		in.Key = []byte{}
-	}
-	if !q.Since.IsZero() {
-		in.Since = max(0, q.Since.UnixMilli())
 	}
 	if q.Latest {
 		in.Records = 1
@@ -107,15 +129,30 @@ func searchRequest(q protocol.SearchQuery, l layout) (stepRequest, error) {
 	return in, nil
 }
 
+func (in *stepRequest) setRange(q protocol.SearchQuery, l layout) error {
+	in.AnyKey = q.HasTime() && !in.isSearch()
+	if !q.Since.IsZero() {
+		in.Since = max(0, q.Since.UnixMilli())
+	}
+	if !q.Until.IsZero() {
+		in.Before = new(q.Until.UnixMilli())
+	}
+	if q.FromOffset != nil {
+		in.Floor = *q.FromOffset
+	}
+	switch {
+	case !q.Until.IsZero() && !q.Until.After(q.Since):
+		return kafkaerr.New(kerr.InvalidRequest, "the end time %s is not after the start time %s; swap or correct them",
+			q.Until.UTC().Format(time.RFC3339), q.Since.UTC().Format(time.RFC3339))
+	case q.FromOffset != nil && q.Partition == nil && len(l.Leaders) > 1:
+		return l.needsPartition(*q.FromOffset)
+	}
+	return nil
+}
+
 // summarize says what a step has found and what it has not looked at.
 func summarize(q protocol.SearchQuery, f protocol.Found) string {
-	scope := ""
-	if q.Partition != nil {
-		scope += fmt.Sprintf(" in partition %d", *q.Partition)
-	}
-	if !q.Since.IsZero() {
-		scope += " since " + q.Since.UTC().Format(time.RFC3339)
-	}
+	scope := q.Scope(time.UTC)
 	var sentences []string
 	switch {
 	case f.Remaining > 0:
@@ -127,7 +164,7 @@ func summarize(q protocol.SearchQuery, f protocol.Found) string {
 		sentences = append(sentences, "All readable records"+scope+" have been searched.")
 	case f.NotJSON:
 		sentences = append(sentences, "No JSON value"+scope+" matches.")
-	case !q.Filter.Empty():
+	case !q.Filter.Empty() || (q.Key == nil && q.HasTime()):
 		sentences = append(sentences, "No record"+scope+" matches.")
 	default:
 		sentences = append(sentences, "No record"+scope+" has this key.")

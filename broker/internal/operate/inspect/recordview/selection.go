@@ -4,9 +4,13 @@ import (
 	"cmp"
 	"math"
 	"slices"
+	"sort"
 
 	"gregor/internal/protocol"
 )
+
+// bestRank comes before the rank of every record.
+const bestRank = math.MinInt64
 
 // ranked is a record with its place in the order of reading: a lower rank comes first.
 type ranked struct {
@@ -22,6 +26,7 @@ type selection struct {
 	maxBytes         int
 
 	records []ranked
+	size    int    // of records
 	cutoff  *int64 // the rank from which no further record fits
 	dropped Cursor // the position before the first record that was dropped
 }
@@ -30,48 +35,59 @@ func newSelection(in stepRequest) selection {
 	return selection{backward: in.Backward, latest: in.Latest, maxRecords: in.Records, maxBytes: in.Bytes}
 }
 
-// rank returns the rank of a record that follows others of its partition. Producers choose timestamps freely, so a
-// record never ranks before its predecessor.
-func (s *selection) rank(timestamp int64, predecessors []ranked) int64 {
-	rank := timestamp
+// rank returns the rank of a record that follows one of its partition with the rank previous. Producers choose
+// timestamps freely, so a record never ranks before its predecessor.
+func (s *selection) rank(timestamp, previous int64) int64 {
 	if s.backward {
-		rank = math.MaxInt64 - max(timestamp, 0)
+		return max(math.MaxInt64-max(timestamp, 0), previous)
 	}
-	if n := len(predecessors); n > 0 {
-		rank = max(rank, predecessors[n-1].Rank)
-	}
-	return rank
+	return max(timestamp, previous)
 }
 
 func (s *selection) full() bool { return s.cutoff != nil }
 
 func (s *selection) admits(rank int64) bool { return s.cutoff == nil || rank < *s.cutoff }
 
-// add merges records of partitions that have not been added before.
+// add merges records, which are sorted by rank and follow those of their partitions that were added before.
 func (s *selection) add(records []ranked) {
 	if len(records) == 0 {
 		return
 	}
+	unmoved := sort.Search(len(s.records), func(i int) bool { return s.records[i].Rank > records[0].Rank })
 	s.records = append(s.records, records...)
-	slices.SortStableFunc(s.records, func(a, b ranked) int { return cmp.Compare(a.Rank, b.Rank) })
-	n, size := 1, recordSize(&s.records[0].Record)
-	for ; n < min(len(s.records), s.maxRecords); n++ {
-		if size += recordSize(&s.records[n].Record); size > s.maxBytes {
-			break
-		}
+	slices.SortStableFunc(s.records[unmoved:], func(a, b ranked) int { return cmp.Compare(a.Rank, b.Rank) })
+	for i := range records {
+		s.size += recordSize(&records[i].Record)
 	}
-	if n == s.maxRecords || n < len(s.records) {
-		s.cutoff = new(s.records[min(n, s.maxRecords-1)].Rank)
+	for len(s.records) > 1 && (len(s.records) > s.maxRecords || s.size > s.maxBytes) {
+		s.cutoff = new(s.last().Rank)
+		s.dropLast()
 	}
-	for _, r := range slices.Backward(s.records[n:]) {
-		if s.dropped == nil {
-			s.dropped = Cursor{}
-		}
-		if s.dropped[r.Partition] = r.Offset; s.backward {
-			s.dropped[r.Partition]++
-		}
+	if len(s.records) == s.maxRecords {
+		s.cutoff = new(s.last().Rank)
 	}
-	s.records = slices.Delete(s.records, n, len(s.records))
+}
+
+func (s *selection) last() *ranked { return &s.records[len(s.records)-1] }
+
+// dropAfter leaves the records that rank after frontier to a later step.
+func (s *selection) dropAfter(frontier int64) {
+	for len(s.records) > 0 && s.last().Rank > frontier {
+		s.dropLast()
+	}
+}
+
+func (s *selection) dropLast() {
+	r := s.last()
+	if s.dropped == nil {
+		s.dropped = Cursor{}
+	}
+	s.dropped[r.Partition] = r.Offset
+	if s.backward {
+		s.dropped[r.Partition]++
+	}
+	s.size -= recordSize(&r.Record)
+	s.records = slices.Delete(s.records, len(s.records)-1, len(s.records))
 }
 
 // putBack moves the partitions back to the records that were dropped, so that the next step finds them again.

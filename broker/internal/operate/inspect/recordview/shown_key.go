@@ -70,13 +70,22 @@ func choosePass(ctx context.Context, c relay.Caller, q protocol.SearchQuery) str
 }
 
 func secondPass(ctx context.Context, c relay.Caller, l layout, q protocol.SearchQuery, pass string) (protocol.Found, error) {
-	q.KeyAsShown = pass == shownPass
-	if pass == hexPass {
-		q.Key = recordmatch.HexKey(q.Key)
-	}
-	found, err := searchStep(ctx, c, l, q)
+	q.After, q.KeyAsShown = pass+q.After, true
+	found, err := searchStep(ctx, c, l, inCurrentPass(q))
 	if found.Next != "" {
 		found.Next = pass + found.Next
 	}
 	return found, err
+}
+
+// inCurrentPass returns q as the pass that q.After names searches for it.
+func inCurrentPass(q protocol.SearchQuery) protocol.SearchQuery {
+	if !q.KeyAsShown {
+		return q
+	}
+	if after, ok := strings.CutPrefix(q.After, hexPass); ok {
+		q.After, q.Key = after, recordmatch.HexKey(q.Key)
+	}
+	q.After, q.KeyAsShown = strings.CutPrefix(strings.TrimPrefix(q.After, nothingYet), shownPass)
+	return q
 }

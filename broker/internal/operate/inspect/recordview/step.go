@@ -36,6 +36,10 @@ const askFilteredStep = relay.Question[stepRequest, stepResult]("records.step.fi
 // askShownKeyStep is askStep with a ShownKey, and has its own name for the same reason.
 const askShownKeyStep = relay.Question[stepRequest, stepResult]("records.step.shown")
 
+// askRangeStep is askStep with AnyKey, Before, Floor or Count. Releases 0.7 and 0.8 would ignore those, and do not know
+// this name.
+const askRangeStep = relay.Question[stepRequest, stepResult]("records.step.range")
+
 type position struct {
 	Partition int32
 	Offset    int64
@@ -59,13 +63,31 @@ type stepRequest struct {
 	Latest bool   // only the last record of each partition, and of these the newest
 	Newer  int64  // with Latest, only a record with this timestamp or a later one is of interest
 
+	AnyKey bool   `json:",omitempty"` // a search that has no conditions but its times
+	Before *int64 `json:",omitempty"` // only records with an earlier timestamp
+	Floor  int64  `json:",omitempty"` // only records from this offset on
+	Count  bool   `json:",omitempty"` // count the matches instead of returning them
+
 	Records, Bytes, Cut int
 	ScanBytes           int64
 }
 
 // isSearch reports whether the step looks for certain records, and so may read much and return little.
 func (in *stepRequest) isSearch() bool {
-	return in.Key != nil || in.ShownKey != nil || !in.Filter.Empty()
+	return in.Key != nil || in.ShownKey != nil || !in.Filter.Empty() || in.AnyKey
+}
+
+// question returns the name under which no broker ignores a part of the request.
+func (in *stepRequest) question() relay.Question[stepRequest, stepResult] {
+	switch {
+	case in.AnyKey, in.Before != nil, in.Floor > 0, in.Count:
+		return askRangeStep
+	case in.ShownKey != nil:
+		return askShownKeyStep
+	case !in.Filter.Empty():
+		return askFilteredStep
+	}
+	return askStep
 }
 
 // compile returns the matcher of a filter that a client has sent.
@@ -102,12 +124,17 @@ type stepResult struct {
 	Busy       time.Duration
 	Exhausted  bool // the step has reached its limit of time or bytes
 	NotJSON    bool // see recordmatch.Matcher.NotJSON
+	// Frontier is the best rank that a match can have in what the step had no time to search.
+	Frontier *int64 `json:",omitempty"`
+	// Unordered says that the limits of the step were too small to compare the partitions.
+	Unordered bool  `json:",omitempty"`
+	Matches   int64 `json:",omitempty"` // with Count
 }
 
 // progress is what a step did in one partition.
 type progress struct {
 	Partition   int32
-	Readable    committed.Span // narrowed by Since and Newer
+	Readable    committed.Span // narrowed by Since, Newer and Floor
 	Held        int64          // the offsets from Readable.To to the high watermark
 	First, Next int64          // the positions before and after the step
 	Skips       skipped.Ranges `json:",omitempty"`

@@ -37,7 +37,7 @@ type options struct {
 	key                    keyFlags
 	texts, fields, headers []string
 	ignoreCase             bool
-	since, from, after     string
+	after                  string
 	latest                 bool
 	partition              int32
 	count                  int64
@@ -53,8 +53,9 @@ func Command(streams terminal.Streams) *cobra.Command {
 		SuggestFor: []string{"search", "grep", "lookup"},
 		Short:      "Print the records with a key, text, JSON field or header (gregor only)",
 		Long: `Has the brokers search a topic, and prints the value of each record that meets
-all conditions, the newest of each partition first. --format json adds the key,
-headers, partition, offset and timestamp. Aborted records are not shown.
+all conditions, the newest first. A time range alone is a search too. --format
+json adds the key, headers, partition, offset and timestamp. Aborted records are
+not shown.
 
 The path of --field has dots between its names, and matches any element of an
 array unless it gives an index. id=42 finds the number and the string, and
@@ -66,6 +67,7 @@ The exit code is 3 if everything was searched and no record matches, and 1 if
 the search failed or is incomplete.`,
 		Example: `  gregor topic find orders --key 42
   gregor topic find orders --key 42 --since 2h --format json
+  gregor topic find orders --since 2h --until 1h
   gregor topic find prices --key EURUSD --latest
   gregor topic find users --key-hex 000000000000002a
   gregor topic find logs --text timeout --ignore-case
@@ -82,9 +84,12 @@ the search failed or is incomplete.`,
 	f.StringArrayVar(&o.fields, "field", nil, "the value is JSON with this field, given as `PATH[=VALUE]`")
 	f.StringArrayVarP(&o.headers, "header", "H", nil, "the record has this header, given as `NAME[=VALUE]`")
 	f.StringVar(&o.after, "after", "", "continue a search from the `POSITION` that it printed when it stopped")
-	f.StringVar(&o.since, "since", "", "only records from this `TIME` on: an age (10m, 7d) or 2026-01-31T08:00")
-	f.StringVar(&o.from, "from", "", "the same as --since `TIME`; it also takes start")
+	f.String("since", "", "only records from this `TIME` on: an age (10m, 7d) or 2026-01-31T08:00")
+	f.String("from", "", "the same as --since `TIME`; it also takes start")
 	c.MarkFlagsMutuallyExclusive("from", "since")
+	f.String("until", "", "only records before this `TIME`")
+	f.String("to", "", "the same as --until `TIME`; it also takes end")
+	c.MarkFlagsMutuallyExclusive("to", "until")
 	f.BoolVar(&o.latest, "latest", false, "print only the last matching record")
 	f.Int32VarP(&o.partition, "partition", "p", 0, "search only this `PARTITION`")
 	f.Int64VarP(&o.count, "count", "c", 0, "stop after this many records")
@@ -117,22 +122,25 @@ func (o *options) query(topic string, f *pflag.FlagSet, format terminal.Format) 
 	case f.Changed("partition"):
 		q.Partition = &o.partition
 	}
-	if q.Since, err = o.start(f); err != nil {
+	if q.Since, err = timeFlag(f, "start", "since", "from"); err != nil {
 		return q, err
 	}
-	if q.Key, err = o.key.decode(f); err == nil && q.Key == nil && q.Filter.Empty() {
-		err = errors.New("name what to find with at least one of --key, --text, --field and --header")
+	if q.Until, err = timeFlag(f, "end", "until", "to"); err != nil {
+		return q, err
+	}
+	if q.Key, err = o.key.decode(f); err == nil && q.Key == nil && q.Filter.Empty() && !q.HasTime() {
+		err = errors.New("name what to find with at least one of --key, --text, --field, --header, --since and --until")
 	}
 	return q, err
 }
 
-// start returns the zero time if the search covers the whole topic.
-func (o *options) start(f *pflag.FlagSet) (time.Time, error) {
-	flag, text := "since", o.since
-	if f.Changed("from") {
-		flag, text = "from", o.from
+// timeFlag reads a flag that has two names. It returns the zero time if the flag is missing, or is the word unlimited.
+func timeFlag(f *pflag.FlagSet, unlimited, flag, otherName string) (time.Time, error) {
+	if f.Changed(otherName) {
+		flag = otherName
 	}
-	if !f.Changed(flag) || text == "start" {
+	text := f.Lookup(flag).Value.String()
+	if !f.Changed(flag) || text == unlimited {
 		return time.Time{}, nil
 	}
 	t, ok := units.ParseMoment(text, time.Now())
@@ -164,17 +172,13 @@ func asker(
 func (o *options) run(s *admin.Session, q protocol.SearchQuery) error {
 	ctx, stop := s.UntilInterrupted()
 	defer stop()
-	name := protocol.Search
-	if !q.Filter.Empty() {
-		name = protocol.SearchFiltered
-	}
 	out := &printer{session: s, writer: recordio.NewWriter(s.Streams, s.Format, o.separator), topic: q.Topic}
 	disconnect, err := o.decoding.Apply(ctx, &s.Connection, out.writer, s.Err)
 	if err != nil {
 		return err
 	}
 	defer disconnect()
-	err = (&search{session: s, ask: asker(s, name), out: out, count: o.count}).run(ctx, q)
+	err = (&search{session: s, ask: asker(s, q.Question()), out: out, count: o.count}).run(ctx, q)
 	switch {
 	case errors.Is(err, sockerr.ClosedPipe):
 		return nil

@@ -117,20 +117,17 @@ func (s *search) none(ctx context.Context, q protocol.SearchQuery) error {
 			return err
 		}
 	}
-	scope := ""
-	if q.Partition != nil {
-		scope += fmt.Sprintf(" in partition %d", *q.Partition)
-	}
-	if !q.Since.IsZero() {
-		scope += " since " + q.Since.Local().Format(time.RFC3339)
-	}
+	scope := q.Scope(time.Local)
 	if q.After != "" {
 		scope += " in the rest of the search"
+	}
+	if q.KeyIsPadded() {
+		scope += "; the key that you gave begins or ends with a space"
 	}
 	switch {
 	case s.notJSON:
 		return noMatch("no JSON value matches" + scope + "; " + notJSONWarning)
-	case !q.Filter.Empty():
+	case !q.Filter.Empty(), q.Key == nil:
 		return noMatch("no record matches" + scope)
 	}
 	return fmt.Errorf("%w%s", ErrNone, scope)

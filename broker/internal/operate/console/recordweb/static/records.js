@@ -69,46 +69,51 @@ function showTable() {
 // Search
 
 /**
- * Takes steps of the search until it is complete, has found a page of records, or is stopped.
+ * Takes steps of the search until it is complete, has filled the page, or is stopped. Each step has older matches than
+ * the one before, so the page is the same for everyone who opens its address.
  * @param {HTMLElement} panel
  */
 async function search(panel) {
-  const [summary, next, stop] = ["summary", "next", "stop"].map((id) => document.getElementById(`search-${id}`));
+  const [summary, stop] = ["summary", "stop"].map((id) => document.getElementById(`search-${id}`));
+  const footer = document.getElementById("matches");
   const progress = panel.querySelector("progress");
+  const limit = Number(panel.dataset.limit);
   const running = new AbortController();
-  const hadFocus = document.activeElement === next;
   stop.onclick = () => running.abort();
-  [next.hidden, stop.hidden] = [true, false];
-  if (hadFocus) stop.focus();
+  stop.hidden = false;
   try {
-    for (let more = true; more && rows.children.length < maxRows; ) {
-      const page = await load(next.href, running.signal);
+    for (let more = true; more; ) {
+      const url = new URL(document.getElementById("search-next").href);
+      url.searchParams.set("limit", Math.max(1, limit - rows.children.length));
+      const page = await load(url.href, running.signal);
       const found = [...page.getElementById("rows").children];
       if (found.length > 0 && panel.hasAttribute("data-latest")) rows.replaceChildren();
       rows.append(...found);
       showTable();
       document.getElementById("unavailable")?.remove();
       panel.after(...page.querySelectorAll("#unavailable"));
-      summary.textContent = page.getElementById("search-summary").textContent;
+      summary.replaceChildren(...page.getElementById("search-summary").childNodes);
+      footer.firstElementChild.replaceWith(page.getElementById("matches").firstElementChild);
+      document.getElementById("shown")?.replaceChildren(rows.children.length.toLocaleString("en"));
+      document.getElementById("search-next").remove();
       const link = page.getElementById("search-next");
-      if (!link) {
-        const fromTheEnd = !new URL(location.href).searchParams.has("after");
-        const everything = fromTheEnd && !page.getElementById("search").hasAttribute("data-gaps");
-        if (everything && rows.children.length === 0) summary.prepend("Nothing was found. ");
-        for (const done of [next, progress]) done.remove();
-        break;
+      if (link) {
+        const next = new URL(link.getAttribute("href"), location.href);
+        next.searchParams.set("limit", limit);
+        footer.append(Object.assign(link, { href: next.href }));
       }
-      next.href = link.getAttribute("href");
-      const { max, value } = page.querySelector("progress");
-      Object.assign(progress, { max, value });
       more = page.getElementById("search").hasAttribute("data-continue");
+      if (more) {
+        const { max, value } = page.querySelector("progress");
+        Object.assign(progress, { max, value });
+      }
     }
+    progress.remove();
   } catch (error) {
     if (!running.signal.aborted) summary.textContent = `The search is not finished: ${error.message}.`;
   } finally {
-    const stopHadFocus = document.activeElement === stop;
-    [next.hidden, stop.hidden] = [false, true];
-    if (stopHadFocus) next.focus();
+    if (document.activeElement === stop) document.getElementById("search-next")?.focus();
+    stop.hidden = true;
   }
 }
 
@@ -182,8 +187,8 @@ function rowOf(record) {
   return element(
     "tr",
     { className: "fresh" },
-    element("td", { className: "nowrap wide" }, time),
-    element("td", { className: "num wide" }, String(record.partition)),
+    element("td", { className: "nowrap when" }, time),
+    element("td", { className: "num partition" }, String(record.partition)),
     element("th", { className: "num", scope: "row" }, element("a", { href: url.href }, record.offset)),
     element("td", { className: "mono key" }, preview(record, "key")),
     element("td", {}, details),
@@ -205,6 +210,22 @@ async function loadDetail(details, url, offset) {
   }
 }
 
+/**
+ * Reads a position such as "5.9.7_3", which is offset 5 in partition 0, 9 in 1 and 3 in 7.
+ * @param {string} text
+ * @returns {Map<number, string | bigint>}
+ */
+function parseCursor(text) {
+  const positions = new Map();
+  let partition = 0;
+  for (const item of text.split(".")) {
+    const parts = item.split("_");
+    if (parts.length > 1) partition = Number(parts[0]);
+    positions.set(partition++, parts.at(-1));
+  }
+  return positions;
+}
+
 /** The live tail. It has a stream only while it is switched on and the tab is visible. */
 class Tail {
   /** @type {EventSource | null} */
@@ -218,7 +239,13 @@ class Tail {
     this.button = button;
     this.position = button.dataset.from;
     button.hidden = false;
-    button.addEventListener("click", () => this.switch(!this.on));
+    this.pause = document.getElementById("tail-pause");
+    for (const control of [button, this.pause]) control.addEventListener("click", () => this.switch(!this.on));
+    // New rows would push an opened one off the screen. The event does not bubble, so it is captured.
+    const pauseIfOpened = (/** @type {Event} */ event) => {
+      if (this.on && event.target.open) this.switch(false, "The live tail is paused while you look at a record.");
+    };
+    rows.addEventListener("toggle", pauseIfOpened, { capture: true });
     document.addEventListener("visibilitychange", () => this.connect());
   }
 
@@ -227,13 +254,34 @@ class Tail {
    * @param {string} [why] what to say when it is off
    */
   switch(on, why = "The live tail is paused.") {
-    if (on && !this.position) rows.replaceChildren(); // they are not the newest
-    document.getElementById("pager")?.remove();
+    if (on && !this.position) this.startAtTheEnd();
     this.on = on;
+    this.pause.textContent = on ? "Pause" : "Resume";
     this.button.setAttribute("aria-pressed", on);
     this.button.classList.toggle("primary", on);
     this.report(on ? "Connecting…" : why);
     this.connect();
+    if (on) rows.closest(".card").scrollIntoView();
+  }
+
+  /** Removes the rows of a page that is not the newest, with their links. */
+  startAtTheEnd() {
+    rows.replaceChildren();
+    document.getElementById("pager")?.remove();
+  }
+
+  /** Points the link "Older" at the records below the table, which is shortened at its end as it grows. */
+  dropLastRow() {
+    const link = rows.lastElementChild.querySelector("th a");
+    const older = document.getElementById("older");
+    rows.lastElementChild.remove();
+    if (!link || !older) return;
+    const dropped = new URL(link.href).searchParams;
+    const url = new URL(older.href);
+    const positions = parseCursor(url.searchParams.get("older"));
+    positions.set(Number(dropped.get("partition")), BigInt(dropped.get("offset")) + 1n);
+    url.searchParams.set("older", [...positions].map(([partition, offset]) => `${partition}_${offset}`).join("."));
+    older.href = url.href;
   }
 
   connect() {
@@ -264,7 +312,8 @@ class Tail {
 
   /** @param {string} state */
   report(state) {
-    Object.assign(document.getElementById("tail-status"), { hidden: false, textContent: state });
+    document.getElementById("tail-bar").hidden = false;
+    document.getElementById("tail-status").textContent = state;
   }
 
   /** @param {number} count the records that the tail has passed over */
@@ -279,7 +328,10 @@ class Tail {
     if (this.waiting.length > 1) return;
     requestAnimationFrame(() => {
       rows.prepend(...this.waiting.splice(0).reverse());
-      while (rows.children.length > maxRows) rows.lastElementChild.remove();
+      while (rows.children.length > maxRows) this.dropLastRow();
+      const count = rows.querySelectorAll(":scope > tr > th").length;
+      const label = `${count.toLocaleString("en")} ${count === 1 ? "record" : "records"}`;
+      document.querySelector("#pager > span")?.replaceChildren(label);
       showTable();
     });
   }
@@ -287,11 +339,4 @@ class Tail {
 
 document.querySelectorAll("[role=search] [type=search]").forEach((input) => input.addEventListener("paste", pasteLines));
 document.querySelectorAll("#tail").forEach((button) => new Tail(button));
-for (const panel of document.querySelectorAll("#search")) {
-  document.getElementById("search-next")?.addEventListener("click", (event) => {
-    if (rows.children.length >= maxRows) return; // the link starts a new page
-    event.preventDefault();
-    search(panel);
-  });
-  if (panel.hasAttribute("data-continue")) search(panel);
-}
+document.querySelectorAll("#search[data-continue]").forEach(search);
