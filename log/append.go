@@ -133,6 +133,7 @@ func (l *Log) write(b []byte, h *batch.Header, now int64, marker *producer.Marke
 	}
 	entry := headerEntry(h)
 	s.addToIndexes(pos, &entry)
+	l.lastWrite.Store(now)
 	l.changed = true
 	l.snapshots.since += int64(len(b))
 	switch {

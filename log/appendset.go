@@ -59,6 +59,7 @@ func (l *Log) appendSet(leaderEpoch int32, build func(base int64) ([]byte, error
 		s.addToIndexes(end, &set.entries[i])
 		end += int64(set.entries[i].Size)
 	}
+	l.lastWrite.Store(now)
 	l.changed = true
 	l.snapshots.since += int64(len(b))
 	l.noteBatchEnd(logPosition{offset: set.last + 1, segment: s.base, pos: end})

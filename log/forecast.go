@@ -4,6 +4,7 @@ import (
 	"context"
 	"fmt"
 	"math"
+	"slices"
 )
 
 // Forecast reports what Retain would do with the same limits, and deletes nothing. The first call after Open reads the
@@ -122,13 +123,19 @@ func (l *Log) deletedSegments() (deleted []DeletedSegment) {
 	return deleted
 }
 
-// NewestTimestamp is the largest timestamp in the newest segment that has records, or -1. It reads no file, so it is
-// also -1 if that segment was sealed before Open and has not been used since.
-func (l *Log) NewestTimestamp() int64 {
-	list := *l.list.Load()
-	s := list.active()
-	if s.size.Load() == 0 && len(list) > 1 {
-		s = list[len(list)-2]
+// LastWrite returns when the log was last appended to, in Unix milliseconds of the broker's clock, or -1 if that is not
+// known. Until the first append, it is the time of the newest file with records that Open has found.
+func (l *Log) LastWrite() int64 { return l.lastWrite.Load() }
+
+func (list segments) lastModified() int64 {
+	for _, s := range slices.Backward(list) {
+		if s.size.Load() == 0 {
+			continue
+		}
+		if at, err := s.modified(); err == nil {
+			return at
+		}
+		break
 	}
-	return s.maxTime.Load()
+	return noTime
 }

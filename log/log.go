@@ -27,6 +27,7 @@ type Log struct {
 	opened   time.Time
 	// wasBehind is what machineBehind reported at the last Tick.
 	wasBehind atomic.Bool
+	lastWrite atomic.Int64 // see LastWrite
 
 	dir        atomic.Pointer[string]
 	lastRename atomic.Pointer[rename]

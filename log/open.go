@@ -61,6 +61,7 @@ func Open(o Options) (*Log, error) {
 		l.assertSettled()
 		l.mu.Unlock()
 	}
+	l.lastWrite.Store(l.list.Load().lastModified())
 	l.recovered.Store(true)
 	l.keepFileLimit()
 	return l, nil

@@ -314,6 +314,7 @@ func (s *segment) planRun(b []byte, epochs epochList, now int64) (size int, _ ep
 // publishes the new end. Log.mu must be held.
 func (f *Follower) accountRun(s *segment, b []byte, now int64, mode syncMode) {
 	l, expiredBelow := f.log, f.expiredBelow.Load()
+	l.lastWrite.Store(now)
 	end := logPosition{segment: s.base, pos: s.size.Load()}
 	for at := 0; at < len(b); {
 		e := entryAt(b, at)

@@ -15,6 +15,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"gregor/internal/protocol"
 	"gregor/internal/protocol/placement"
 	"gregor/internal/protocol/topickey"
 )
@@ -26,13 +27,17 @@ type Trim struct {
 	// Token is that of an earlier plan, whose offsets then replace Before. The new plan has the same token only if the
 	// earlier one is still valid, and was made for the same Input, which is what the user wrote.
 	Token, Input string
+	// Count answers protocol.CountRecords. If it is nil or fails, the plan counts offsets.
+	Count func(context.Context, protocol.CountQuery) (map[int32]int64, error)
 }
 
 // TrimPlan is what a trim deletes. Its offsets are fixed, so records that arrive later are kept.
 type TrimPlan struct {
 	Cuts []Cut `json:"partitions"`
-	// Records counts offsets, including those of transaction markers and of records that compaction has removed.
+	// Records is an upper limit if AtMost is set. It then includes offsets that were not read, and so may be those of
+	// markers, of aborted records or of compaction's gaps.
 	Records  int64     `json:"records"`
+	AtMost   bool      `json:"records_at_most"`
 	Time     time.Time `json:"time,omitzero"` // what a time or an age was understood as
 	Warnings []string  `json:"warnings"`
 	// Token has the new start offsets, and a checksum that changes with the topic's id and with each leader's epoch. An
@@ -53,6 +58,8 @@ type Cut struct {
 	of Partition
 	// below is the offset that was asked for. NewStart is lower if skipped offsets come before it.
 	below int64
+	// counted is nil unless the leader has counted the records.
+	counted *int64
 }
 
 // cutOf plans the deletion of the records below an offset, by the rule with which the leader chooses the new start.
@@ -64,8 +71,44 @@ func cutOf(p Partition, below int64) Cut {
 	return cut
 }
 
-// Records returns how many offsets the cut deletes, without those that a restore has skipped.
-func (c Cut) Records() int64 { return c.of.Skips.Count(c.OldStart, c.NewStart) }
+// Records returns how many records the cut deletes. If AtMost reports true, there may be fewer.
+func (c Cut) Records() int64 {
+	if c.counted != nil {
+		return *c.counted
+	}
+	return c.of.Skips.Count(c.OldStart, c.NewStart)
+}
+
+// AtMost reports whether Records has counted offsets.
+func (c Cut) AtMost() bool { return c.counted == nil && c.Records() > 0 }
+
+// Qualifier returns the words that must precede the number of records.
+func (p TrimPlan) Qualifier() string {
+	if p.AtMost {
+		return "up to "
+	}
+	return ""
+}
+
+// count fills in the records of a plan and its cuts.
+func (t Trim) count(ctx context.Context, plan *TrimPlan) {
+	q := protocol.CountQuery{Topic: t.Partitions[0].Topic, Below: make(map[int32]int64)}
+	for _, cut := range plan.Cuts {
+		q.Below[cut.Partition] = cut.NewStart
+	}
+	var counts map[int32]int64
+	if t.Count != nil && len(plan.Cuts) > 0 {
+		counts, _ = t.Count(ctx, q) // Apache Kafka cannot tell, and AtMost then says so
+	}
+	for i := range plan.Cuts {
+		cut := &plan.Cuts[i]
+		if n, ok := counts[cut.Partition]; ok {
+			cut.counted = &n
+		}
+		plan.Records += cut.Records()
+		plan.AtMost = plan.AtMost || cut.AtMost()
+	}
+}
 
 // PlanTrim returns what a trim would delete.
 func PlanTrim(ctx context.Context, c Cluster, t Trim) (plan TrimPlan, err error) {
@@ -87,12 +130,12 @@ func PlanTrim(ctx context.Context, c Cluster, t Trim) (plan TrimPlan, err error)
 			return TrimPlan{}, invalid(FixBeyondEnd, "%v ends at offset %d, before %d", p.ID, cut.End, cut.below)
 		case cut.NewStart > cut.OldStart, t.Token != "" && cut.below > 0: // retention may have passed an offset of the token
 			plan.Cuts = append(plan.Cuts, cut)
-			plan.Records += cut.Records()
 		case max(p.Start, cut.below) > 0:
 			cut.NewStart, cut.below = p.Start, max(p.Start, cut.below)
 			plan.repeated = append(plan.repeated, cut)
 		}
 	}
+	t.count(ctx, &plan)
 	if t.Token == "" {
 		plan.Time = t.Before.Time()
 	}

@@ -44,6 +44,15 @@ type Decoded struct {
 	JSON    Field   `json:"json"`
 	Schema  *Schema `json:"schema,omitempty"`
 	Problem string  `json:"problem,omitempty"`
+	// Times are the first dates and timestamps, which JSON has as numbers.
+	Times []DecodedTime `json:"times,omitempty"`
+}
+
+// DecodedTime says what a number in a decoded key or value stands for.
+type DecodedTime struct {
+	Field  string `json:"field"`
+	Number int64  `json:"number,string"`
+	Text   string `json:"text"`
 }
 
 // Schema identifies the schema of a key or a value.

@@ -111,7 +111,10 @@ type HeldPartition struct {
 	Leader        int32  `json:"leader"`
 	LastStable    int64  `json:"last_stable_offset,string"`
 	HighWatermark int64  `json:"high_watermark,string"`
-	// Waiting counts the offsets between the two, including those of markers and of aborted records.
+	// Behind is the first offset of a transaction that waits behind an older one. It is 0 for the oldest.
+	Behind int64 `json:"first_offset,string,omitempty"`
+	// Waiting counts the offsets from the transaction's first to the high watermark, including those of markers and of
+	// aborted records.
 	Waiting int64 `json:"records_waiting"`
 	// Later counts the other open transactions, one of which holds the partition back next.
 	Later int `json:"later_transactions"`

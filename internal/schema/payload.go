@@ -5,6 +5,7 @@ import (
 	"encoding/json/jsontext"
 	"fmt"
 
+	"gregor/internal/schema/internal/avro"
 	"gregor/internal/schema/internal/jsondoc"
 	"gregor/internal/schema/internal/limit"
 	"gregor/internal/schema/internal/protobuf"
@@ -43,6 +44,25 @@ func (s *Schema) Decode(indexes []int, payload []byte, maxSize int) (json []byte
 		return nil, limit.RecordTooLarge(maxSize)
 	}
 	return json, nil
+}
+
+// Time is a date, a time or a timestamp that the JSON of a payload has as a number.
+type Time struct {
+	Field  string
+	Number int64
+	Text   string
+}
+
+// Times returns the first times in a payload that Decode accepts, at most limit. Only Avro has any.
+func (s *Schema) Times(payload []byte, limit int) (times []Time) {
+	if parsed, ok := s.parsed.(*avro.Schema); ok {
+		parsed.EachTime(payload, MaxDecodedSize, func(field string, count int64, text string) {
+			if len(times) < limit {
+				times = append(times, Time{field, count, text})
+			}
+		})
+	}
+	return times
 }
 
 // Encode appends the payload for a JSON value to dst. It accepts what Decode returns.

@@ -72,8 +72,8 @@ func searchByKey(_ *testing.T, b *browser) {
 	b.topRow("4859")
 
 	b.open("/topics/customers?key=7&limit=5")
-	b.click("Continue the search")
-	b.waitFor(`document.querySelectorAll("#rows > tr").length > 5`)
+	b.follow("Older matches")
+	b.see("5 of 12 matches", "Newest matches")
 	b.open("/topics/customers?key=7&latest=true")
 	b.waitFor(`document.querySelectorAll("#rows > tr").length === 1`)
 	b.topRow(`"id":48557`)
@@ -128,14 +128,24 @@ func liveTail(t *testing.T, b *browser, producer *kgo.Client) {
 	produce(t, producer, record)
 	b.topRow(shownHostile)
 	b.expand(0)
-	b.see("Partition 0, offset 0")
+	b.see("Partition 0, offset 0", "paused while you look")
 	b.audit("tail")
 
-	b.click("Live tail")
-	b.see("paused")
 	produce(t, producer, &kgo.Record{Topic: "inventory", Key: []byte("while-paused")})
-	b.click("Live tail")
+	b.click("Resume")
 	b.topRow("while-paused")
+
+	// On a small screen the table and its pause move into view, and the older records stay within reach.
+	b.show(screen{1280, 800, "light"})
+	b.open("/topics/page-views")
+	b.click("Live tail")
+	b.waitFor(`document.querySelector("#rows > tr:nth-child(12)").getBoundingClientRect().bottom < innerHeight`)
+	eval[chromedp.Void](b, "scrollBy(0, 300)")
+	b.waitFor(`probe.control("Pause").getBoundingClientRect().top >= 0`)
+	b.click("Pause")
+	b.see("paused")
+	b.follow("Older")
+	b.show(desktopLight)
 }
 
 func hostileRecords(_ *testing.T, b *browser) {

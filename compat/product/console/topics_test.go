@@ -15,6 +15,8 @@ func topics(_ *testing.T, b *browser) {
 	b.filter("ord")
 	b.miss("page-views")
 	b.see("orders")
+	b.follow("Hide internal topics")
+	b.miss("page-views")
 
 	b.open("/topics?limit=4")
 	b.miss("untrusted")

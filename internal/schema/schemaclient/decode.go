@@ -69,6 +69,20 @@ func (r *Resolver) Decode(ctx context.Context, f Field) (text []byte, _ *Identit
 	return text, &found.identity, nil
 }
 
+// Times returns at most limit of the dates and timestamps in a field that Decode accepts.
+func (r *Resolver) Times(ctx context.Context, f Field, limit int) []schema.Time {
+	frame, ok := f.frame()
+	if !ok {
+		return nil
+	}
+	found := r.resolve(ctx, lookup{frame.ID, f.Topic, f.Part})
+	if found.err != nil || found.schema.Type() != schema.Avro {
+		return nil
+	}
+	_, payload, _ := frame.Payload(false) // Decode has accepted it
+	return found.schema.Times(payload, limit)
+}
+
 // MessageOf returns the name of a field's Protobuf message, or "" if it has another format.
 func (r *Resolver) MessageOf(ctx context.Context, f Field) (string, error) {
 	frame, ok := f.frame()

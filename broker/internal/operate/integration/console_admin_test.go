@@ -183,7 +183,7 @@ func TestAdminChangesNeedRightsAndAreAudited(t *testing.T) {
 		{"PATCH", "/groups/g/settings", `{"settings":{"share.isolation.level":null}}`, `"change settings" group=g`},
 		{"POST", "/topics/orders/partitions", `{"partitions":2}`, `"add partitions" topic=orders partitions=2`},
 		{"POST", "/transactions/payments/abort", "", `"abort transaction" transactional_id=payments`},
-		{"POST", "/topics/orders/trim", `{"before":1,"partitions":"0"}`, `"trim topic" topic=orders records=1 starts=0:1`},
+		{"POST", "/topics/orders/trim", `{"before":1,"partitions":"0"}`, `"trim topic" topic=orders records=0 starts=0:1`}, // it was aborted
 		{"POST", "/moves", `{"topics":["orders"],"replicas":[1]}`, `"start moves"`},
 		{"DELETE", "/moves", "", `"cancel moves"`},
 	} {

@@ -92,7 +92,7 @@ func TestFromFirstStepsToCharts(t *testing.T) {
 	c.Get("/brokers").Want(200, b.Addr(), "1.2.3", "Controller", b.LogDirs()[0])
 
 	client.CreateTopic("orders", 2)
-	c.Get("/").Want(200, "No measurements yet").Without("First steps")
+	c.Get("/").Want(200, "No measurements yet", "gregor produce orders")
 	clock.sample(0, b)
 	size := produceBatch(client, "orders", 20)
 	client.Fetch("orders", 0, 0, 0)

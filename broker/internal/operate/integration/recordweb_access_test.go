@@ -75,7 +75,7 @@ func TestReadsCountAgainstTheFetchQuota(t *testing.T) {
 	// The quota leaves each step one batch. A command goes on after its pause, which this caller need not make.
 	registry := brokertest.Part[*relay.Registry](f.Broker)
 	caller := registry.NewCaller(api.Anonymous(), netip.MustParseAddrPort("127.0.0.1:1"))
-	for latest, want := range map[bool]string{false: "[second first newest]", true: "[second newest]"} {
+	for latest, want := range map[bool]string{false: "[second newest first]", true: "[second newest]"} {
 		q := protocol.SearchQuery{
 			Source: protocol.Source{Topic: "t", Cut: 10}, Key: []byte("a"), Limit: 9, Latest: latest,
 		}

@@ -86,7 +86,7 @@ func TestExplainRetention(t *testing.T) {
 	f.Broker.SetTopicConfig("t", "retention.ms", "9000000000000000000")
 	f.write("t", 0, time.UnixMilli(math.MaxInt64/2))
 	f.says(texts(f.explain("t", "").Partitions[0]), "years in the future, and it never expires.")
-	f.want(f.list("").Items[0].LastWrite.Year(), "9999")
+	f.want(f.list("").Items[0].LastWrite.After(time.Now()), "false")
 }
 
 func TestExplainAFailedCheck(t *testing.T) {

@@ -1,7 +1,6 @@
 package integration_test
 
 import (
-	"fmt"
 	"slices"
 	"strings"
 	"sync"
@@ -16,6 +15,7 @@ import (
 	"gregor/broker/internal/testkit/brokertest"
 	"gregor/broker/internal/testkit/kafkatest"
 	"gregor/broker/internal/testkit/webtest"
+	"gregor/internal/testkit/waittest"
 	"gregor/log/batch"
 	"gregor/log/vfs/crashfs"
 	"gregor/log/vfs/faultfs"
@@ -30,8 +30,10 @@ func TestTopicList(t *testing.T) {
 	f.kafka.CreateTopic("state", 2, "cleanup.policy", "compact")
 	f.kafka.CreateTopic("empty", 1)
 	f.kafka.AutoCreate("__consumer_offsets")
-	f.write("Orders", 2, now)
-	f.write("state", 0, now.Add(-time.Minute), now.Add(-time.Minute))
+	f.write("state", 0, now, now)
+	earlier := f.list("q=state").Items[0].LastWrite
+	waittest.For(t, func() bool { return time.Now().UnixMilli() > earlier.UnixMilli() })
+	f.write("Orders", 2, now.Add(-time.Minute))
 
 	for query, want := range map[string]string{
 		"":                 "Orders empty state",
@@ -56,7 +58,7 @@ func TestTopicList(t *testing.T) {
 	f.Get(topicsAPI + "/Orders").Want(200).JSON(&d)
 	f.want([]any{d.Partitions, d.Replicas, d.Health, d.Records, d.Bytes, *d.Retention},
 		"[3 1 healthy 1 70 {3600000 1048576 false []}]")
-	f.want(d.LastWrite.UnixMilli(), fmt.Sprint(now.UnixMilli()))
+	f.want(d.LastWrite.After(earlier), "true")
 	for _, path := range []string{"", "/partitions", "/settings", "/explain"} {
 		f.Get(topicsAPI+"/missing"+path).Want(404, "UNKNOWN_TOPIC_OR_PARTITION", "missing")
 	}

@@ -1,8 +1,10 @@
 package integration_test
 
 import (
+	"fmt"
 	"net/http"
 	"net/netip"
+	"slices"
 	"strings"
 	"testing"
 	"time"
@@ -15,6 +17,7 @@ import (
 	"gregor/broker/internal/core/relay"
 	"gregor/broker/internal/operate/console/web"
 	"gregor/broker/internal/operate/inspect/txnview"
+	"gregor/broker/internal/replication/replica"
 	"gregor/broker/internal/server/twophase"
 	"gregor/broker/internal/testkit/brokertest"
 	"gregor/broker/internal/testkit/kafkatest"
@@ -74,6 +77,31 @@ func only(c *webtest.Client) txnview.Transaction {
 	return listed.Items[0]
 }
 
+func TestEveryOpenTransactionIsListed(t *testing.T) {
+	console, c := startTransactionPages(t)
+	write(begin(c, "a-oldest"), "orders", 0, "a", "b")
+	write(begin(c, "b-later"), "orders", 0, "c")
+	writeOnly(stranger(c), "orders", 0, "d")
+	kafkatest.WantCode(t, "adding the partition", begin(c, "c-unwritten").AddPartitions("orders", 1), nil)
+	begin(c, "idle")
+
+	var got []string
+	for after, more := "", true; more; more = after != "" {
+		listed := list(console, "?sort=transactional_id&limit=1&after="+after)
+		one := listed.Items[0]
+		got, after = append(got, fmt.Sprint(one.ID, " ", one.Status, " ", one.Waiting, " ", listed.Incomplete)), listed.Next
+	}
+	want := []string{" hanging 1 false", "a-oldest open 4 false", "b-later open 2 false", "c-unwritten open 0 false"}
+	if !slices.Equal(got, want) {
+		t.Errorf("got %q, want %q", got, want)
+	}
+	console.Get("/transactions").Want(http.StatusOK, "behind an older one", "--start-offset 3").
+		Without("partitions/0/abort")
+
+	console.Broker.SetLeader("orders", 1, replica.NoLeader, 1)
+	console.Get("/transactions").Want(http.StatusOK, "Some transactions may be missing", "1 partition without a leader")
+}
+
 func TestOpenTransaction(t *testing.T) {
 	console, c := startTransactionPages(t)
 	console.Get("/transactions").Want(http.StatusOK, "No open transactions")
@@ -95,7 +123,7 @@ func TestOpenTransaction(t *testing.T) {
 	fenced.Producer.Epoch += 5
 	kafkatest.WantCode(t, "ending with another epoch", fenced.End(true), kerr.ProducerFenced)
 
-	got := only(console)
+	got := list(console, "?sort=transactional_id").Items[0]
 	want := txnview.Partition{
 		Topic: "orders", Leader: console.Broker.NodeID(), LastStable: 1, HighWatermark: 4, Waiting: 3, Later: 1,
 	}
@@ -108,7 +136,7 @@ func TestOpenTransaction(t *testing.T) {
 	if timeout := got.AbortsAt.Sub(got.Since); timeout < 59*time.Second || timeout > 71*time.Second {
 		t.Errorf("a timeout of a minute aborts it after %v", timeout)
 	}
-	console.Get("/transactions").Want(http.StatusOK, `href="/transactions/payments"`, "orders-1").Without("refunds")
+	console.Get("/transactions").Want(http.StatusOK, `href="/transactions/payments"`, "orders-1", "refunds", "2 of 2")
 	console.Get("/transactions/payments").Want(http.StatusOK, "4 records in orders-0 and 1 other partition",
 		got.Command.Text().With(" -b "+console.Broker.Addr()))
 	console.Get("/transactions?q=nothing").Want(http.StatusOK, "No transaction matches")
@@ -116,7 +144,7 @@ func TestOpenTransaction(t *testing.T) {
 
 	var behind txnview.Report
 	console.Get("/api/v1/transactions/refunds/explain").Want(http.StatusOK).JSON(&behind)
-	if all := behind.Transactions; len(all) != 2 || all[0].ID != "refunds" || all[0].Waiting != 0 ||
+	if all := behind.Transactions; len(all) != 2 || all[0].ID != "refunds" || all[0].Waiting != 1 ||
 		all[1].ID != "payments" {
 		t.Errorf("a transaction behind another: %+v", behind)
 	}

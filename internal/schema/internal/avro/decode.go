@@ -28,11 +28,20 @@ func (s *Schema) Decode(_ []int, payload []byte, maxSize int) ([]byte, error) {
 	return d.out, d.err
 }
 
+// EachTime calls visit with each date, time and timestamp of a payload that Decode accepts. Decode shows those as numbers.
+func (s *Schema) EachTime(payload []byte, maxSize int, visit func(field string, count int64, text string)) {
+	d := decoder{in: payload, maxSize: maxSize, onTime: visit}
+	d.value(s.root, 0)
+}
+
 // decoder keeps its first error, after which its output means nothing.
 type decoder struct {
 	in, out []byte
 	maxSize int
 	err     error
+
+	field  string                                       // the innermost one
+	onTime func(field string, count int64, text string) // may be nil
 }
 
 func (d *decoder) fail(err error) {
@@ -95,6 +104,9 @@ func (d *decoder) value(n *node, depth int) {
 			d.fail(fmt.Errorf("the payload has %d for an int", value))
 		}
 		d.out = strconv.AppendInt(d.out, value, 10)
+		if d.onTime != nil && n.time.unit > 0 {
+			d.onTime(d.field, value, n.time.format(value))
+		}
 	case "float":
 		d.float(float64(math.Float32frombits(binary.LittleEndian.Uint32(d.take(4)))), 32)
 	case "double":
@@ -119,6 +131,7 @@ func (d *decoder) value(n *node, depth int) {
 		d.out = append(d.out, '{')
 		for i := 0; i < len(n.fields) && d.err == nil; i++ {
 			d.out = append(appendName(d.out, n.fields[i].name), ':')
+			d.field = n.fields[i].name
 			d.value(n.fields[i].typ, depth+1)
 			d.out = append(d.out, ',')
 		}

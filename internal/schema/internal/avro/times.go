@@ -53,6 +53,16 @@ func (t timeType) example() string {
 	return time.Date(2026, 12, 31, 14, 30, 0, 123456789, time.UTC).Truncate(t.unit).Format(t.layouts()[0])
 }
 
+// format is the inverse of parse.
+func (t timeType) format(count int64) string {
+	at := time.Unix(count*int64(day/time.Second), 0) // a date has 32 bits
+	if t.unit < time.Second {
+		perSecond := int64(time.Second / t.unit)
+		at = time.Unix(count/perSecond, count%perSecond*int64(t.unit))
+	}
+	return at.UTC().Format(t.layouts()[0])
+}
+
 // parse returns the number for a text. It never rounds. A timestamp without a zone is in UTC, so that the result does
 // not depend on the machine.
 func (t timeType) parse(text string) (count int64, ok bool) {

@@ -14,13 +14,13 @@ import (
 const loadTime = 200 * time.Millisecond
 
 // local is this broker as a leader.
-type local struct{}
+type local struct{ limit log.ReadLimit }
 
-func (local) bounds(_ context.Context, partitions []*replica.Partition) map[*replica.Partition]bounds {
+func (l local) bounds(_ context.Context, partitions []*replica.Partition) map[*replica.Partition]bounds {
 	all := make(map[*replica.Partition]bounds, len(partitions))
 	for _, p := range partitions {
 		if p.Log != nil && !endIsUnknown(p) {
-			all[p] = bounds{p.Log.StartOffset(), p.Log.LastStable(), p.Log.Skips()}
+			all[p] = bounds{p.Log.StartOffset(), p.Log.Readable(l.limit), p.Log.Skips()}
 		}
 	}
 	return all

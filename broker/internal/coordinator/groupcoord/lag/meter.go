@@ -12,6 +12,7 @@ import (
 
 	"gregor/broker/internal/core/cluster"
 	"gregor/broker/internal/replication/replica"
+	"gregor/log"
 	"gregor/log/batch"
 	"gregor/log/skipped"
 )
@@ -46,7 +47,7 @@ type leader interface {
 	header(ctx context.Context, at Position) ([]byte, error)
 }
 
-// bounds are the log start offset and the last stable offset of a partition, and the offsets that it has skipped.
+// bounds are the log start offset and the meter's end of a partition, and the offsets that it has skipped.
 type bounds struct {
 	start, end int64
 	skips      skipped.Ranges
@@ -69,7 +70,7 @@ type Reading struct {
 	// Known is false if the partition's leader is not available. The fields below are then not set.
 	Known bool
 	Lag
-	// Start and End are the log start offset and the last stable offset.
+	// Start and End are the log start offset and the end that the meter measures to.
 	Start, End int64
 	// Transactional reports that the next batch to read is part of a transaction. If that was aborted, a read_committed
 	// consumer may have passed the batch without committing.
@@ -89,12 +90,18 @@ func (r *Reading) take(s search, now time.Time) {
 type Meter struct {
 	peers  cluster.Client
 	now    func() time.Time
+	limit  log.ReadLimit
 	memory memory
 }
 
 // NewMeter returns a meter that asks other leaders through peers. now is the wall clock.
 func NewMeter(peers cluster.Client, now func() time.Time) *Meter {
-	return &Meter{peers: peers, now: now}
+	return &Meter{peers: peers, now: now, limit: log.ToLastStable}
+}
+
+// NewHighMeter returns a meter that also counts what open transactions hold back, as Kafka's tools do.
+func NewHighMeter(peers cluster.Client, now func() time.Time) *Meter {
+	return &Meter{peers: peers, now: now, limit: log.ToHighWatermark}
 }
 
 // Measure returns the lag of each position whose leader is available. When ctx ends, it returns what it has. It is for
@@ -148,9 +155,9 @@ func (m *Meter) read(ctx context.Context, readings []Reading, patience time.Dura
 
 func (m *Meter) leaderOf(l *replica.Leadership) leader {
 	if l.IsLeader {
-		return local{}
+		return local{m.limit}
 	}
-	return &remote{peers: m.peers, id: l.Leader}
+	return &remote{peers: m.peers, id: l.Leader, limit: m.limit}
 }
 
 // job is the part of a measurement that concerns one leader.

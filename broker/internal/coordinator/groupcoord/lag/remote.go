@@ -10,6 +10,7 @@ import (
 	"gregor/broker/internal/core/cluster"
 	"gregor/broker/internal/replication/replica"
 	"gregor/internal/protocol"
+	"gregor/log"
 	"gregor/log/logdir"
 	"gregor/log/skipped"
 )
@@ -32,12 +33,17 @@ var errFetchLimit = errors.New("the byte limit of a measurement is reached")
 type remote struct {
 	peers   cluster.Client
 	id      int32
+	limit   log.ReadLimit
 	fetched int
 }
 
 func (r *remote) bounds(ctx context.Context, partitions []*replica.Partition) map[*replica.Partition]bounds {
 	starts := r.listOffsets(ctx, partitions, timeEarliest, readCommitted)
-	ends := r.listOffsets(ctx, partitions, timeLatest, readCommitted)
+	isolation := int8(readCommitted)
+	if r.limit == log.ToHighWatermark {
+		isolation = readUncommitted
+	}
+	ends := r.listOffsets(ctx, partitions, timeLatest, isolation)
 	all := make(map[*replica.Partition]bounds, len(partitions))
 	for _, p := range partitions {
 		start, hasStart := starts[p.ID()]

@@ -18,7 +18,7 @@ func getStats(w http.ResponseWriter, r *web.Request) error {
 }
 
 func getBrokers(w http.ResponseWriter, r *web.Request) error {
-	brokers, silent, err := brokerview.List(r.Context(), r.Caller)
+	listed, err := brokerview.List(r.Context(), r.Caller)
 	if err != nil {
 		return err
 	}
@@ -26,7 +26,7 @@ func getBrokers(w http.ResponseWriter, r *web.Request) error {
 		Items  []brokerview.Broker `json:"items"`
 		Total  int                 `json:"total"`
 		Silent []relay.Unreachable `json:"silent_brokers"`
-	}{brokers, len(brokers), silent})
+	}{listed.Brokers, len(listed.Brokers), listed.Silent})
 }
 
 // getHistory answers with the series of the cluster, or with those of one topic or group.

@@ -1,23 +1,42 @@
 package overviewweb
 
 import (
+	"cmp"
 	"fmt"
 	"slices"
 	"strings"
 	"unicode"
 
 	"gregor/broker/internal/operate/inspect/brokerview"
+	"gregor/broker/internal/operate/inspect/topicview"
 )
 
-// firstSteps tells the user of a broker without topics how to get a record in and out.
+// firstSteps tells the user of a new broker how to get a record in and out.
 type firstSteps struct {
 	brokerview.Bootstrap
+	Topic string // empty until it is created
 	// Properties is the client.properties that the commands name. It is empty for a plaintext listener.
 	Properties string
 	TLS        bool
 	// Mechanism is empty unless the listener has one that gregor's commands support.
 	Mechanism string
 }
+
+// exampleTopic is the topic that the first steps create.
+const exampleTopic = "greetings"
+
+// firstTopic reports whether the first steps are still needed, and returns the topic of the first one once it is done.
+func firstTopic(o overview) (name string, isNew bool) {
+	if o.Topics != 1 || len(o.Largest.Items) != 1 || o.Totals == nil {
+		return "", o.Topics == 0
+	}
+	only := o.Largest.Items[0]
+	// A topic of another name is taken to be in real use once it has more than the record of the second step.
+	return only.Name, only.Name == exampleTopic || (only.Records <= 1 && only.Health == topicview.Healthy)
+}
+
+// Name returns the topic that the commands name.
+func (s *firstSteps) Name() string { return cmp.Or(s.Topic, exampleTopic) }
 
 func firstStepsFor(b brokerview.Bootstrap, user string) *firstSteps {
 	steps := &firstSteps{Bootstrap: b, TLS: strings.HasSuffix(b.Protocol, "SSL")}

@@ -26,13 +26,13 @@ func functions() template.FuncMap {
 	return template.FuncMap{
 		"percent":     func(share float64) int { return int(100 * share) },
 		"whereToLook": whereToLook,
-		"registered":  registered,
+		"running":     running,
 	}
 }
 
-func registered(brokers []brokerview.Broker) (n int) {
+func running(brokers []brokerview.Broker) (n int) {
 	for _, b := range brokers {
-		if b.State != brokerview.Unregistered {
+		if b.State == brokerview.Running {
 			n++
 		}
 	}
@@ -45,7 +45,7 @@ type overview struct {
 	Span             history.Span
 	Charts           []ui.Chart // nil unless the user may describe the cluster
 	Busiest, Largest topicview.Topics
-	FirstSteps       *firstSteps // nil if there are topics
+	FirstSteps       *firstSteps // nil unless the cluster is new
 }
 
 // warningList is one card of warnings.
@@ -100,12 +100,13 @@ func (p pages) overview(w http.ResponseWriter, r *web.Request) error {
 		return t.Rates == history.Rates{}
 	})
 	silent = relay.JoinUnreachable(data.Silent, silent, data.Busiest.Silent, data.Largest.Silent)
-	if data.Topics == 0 {
+	if topic, isNew := firstTopic(data); isNew {
 		bootstrap, err := brokerview.ClientBootstrap(ctx, r.Caller)
 		if err != nil {
 			return err
 		}
 		data.FirstSteps = firstStepsFor(bootstrap, r.User)
+		data.FirstSteps.Topic = topic
 	}
 	return p.templates.Render(w, r, "overview.html", ui.Page{
 		Title: "Overview", Section: ui.Overview, Refresh: true, Silent: silent, Data: data,
@@ -133,17 +134,16 @@ func whereToLook(w brokerview.Warning) ui.Link {
 
 func (p pages) brokers(w http.ResponseWriter, r *web.Request) error {
 	var data struct {
-		Brokers []brokerview.Broker
-		Moves   *brokerview.Moves
+		brokerview.Listing
+		Moves *brokerview.Moves
 	}
-	var silent []relay.Unreachable
 	if err := relay.Together(
-		func() (err error) { data.Brokers, silent, err = brokerview.List(r.Context(), r.Caller); return err },
+		func() (err error) { data.Listing, err = brokerview.List(r.Context(), r.Caller); return err },
 		func() error { data.Moves = brokerview.ReadMoves(r.Context(), r.Caller); return nil },
 	); err != nil {
 		return err
 	}
 	page := ui.BrokersPage(ui.StatusTab)
-	page.Refresh, page.Silent, page.Data = true, silent, data
+	page.Refresh, page.Silent, page.Data = true, data.Silent, data
 	return p.templates.Render(w, r, "brokers.html", page)
 }

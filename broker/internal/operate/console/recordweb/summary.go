@@ -5,6 +5,7 @@ import (
 	"gregor/broker/internal/operate/console/web"
 	"gregor/broker/internal/operate/inspect/groupview"
 	"gregor/broker/internal/operate/inspect/listing"
+	"gregor/broker/internal/operate/inspect/recordview"
 	"gregor/broker/internal/operate/inspect/topicview"
 )
 
@@ -13,7 +14,8 @@ const summarizedGroups = 5
 
 // summary is what a topic's page opens with.
 type summary struct {
-	Topic   topicview.Detail
+	Topic topicview.Detail
+	recordview.TopicCount
 	Groups  groupview.Listing
 	Offline []int32 // brokers
 }
@@ -29,6 +31,9 @@ func readSummary(r *web.Request) (*summary, error) {
 		func() (err error) { s.Topic, err = topicview.Get(r.Context(), r.Caller, name); return err },
 		func() (err error) { s.Groups, err = groupview.List(r.Context(), r.Caller, query); return err },
 	)
+	if err == nil {
+		s.TopicCount = recordview.CountTopic(r.Context(), r.Caller, s.Topic)
+	}
 	if err == nil && s.Topic.Health != topicview.Healthy {
 		s.Offline, err = topicview.OfflineBrokers(r.Context(), r.Caller, name)
 	}

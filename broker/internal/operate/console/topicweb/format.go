@@ -8,6 +8,8 @@ func healthBadge(h topicview.Health) badge {
 	switch h {
 	case topicview.Healthy:
 		return badge{"ok", "Healthy"}
+	case topicview.Closed:
+		return badge{"warn", "Has closed partitions"}
 	case topicview.UnderReplicated:
 		return badge{"warn", "Under-replicated"}
 	case topicview.UnderMinISR:

@@ -9,6 +9,7 @@ import (
 	"gregor/broker/internal/operate/console/web"
 	"gregor/broker/internal/operate/inspect/history"
 	"gregor/broker/internal/operate/inspect/mirrorview"
+	"gregor/broker/internal/operate/inspect/recordview"
 	"gregor/broker/internal/operate/inspect/topicview"
 	"gregor/internal/problem/advice"
 )
@@ -55,6 +56,7 @@ func (h *handlers) listPage(w http.ResponseWriter, r *web.Request, refused *web.
 
 type deleteData struct {
 	topicview.Detail
+	Count      recordview.TopicCount
 	Impossible bool
 }
 
@@ -63,7 +65,7 @@ func (h *handlers) deletePage(w http.ResponseWriter, r *web.Request, refused *we
 	if err != nil {
 		return err
 	}
-	d := deleteData{Detail: t}
+	d := deleteData{Detail: t, Count: recordview.CountTopic(r.Context(), r.Caller, t)}
 	if err := topicview.CheckDeletion(r.Context(), r.Caller, t.Name); err != nil && !t.Internal {
 		d.Impossible, refused = true, web.ProblemOf(err)
 	}

@@ -2,6 +2,7 @@ package topicweb
 
 import (
 	"cmp"
+	"context"
 	"encoding/json"
 	"fmt"
 	"net/http"
@@ -14,8 +15,10 @@ import (
 	"gregor/broker/internal/operate/console/ui"
 	"gregor/broker/internal/operate/console/web"
 	"gregor/broker/internal/operate/inspect/adminrelay"
+	"gregor/broker/internal/operate/inspect/recordview"
 	"gregor/broker/internal/operate/inspect/topicview"
 	"gregor/internal/admin"
+	"gregor/internal/protocol"
 )
 
 // parseBefore reads the first record to keep. Unlike the command it takes no negative number, which a script may have
@@ -34,6 +37,9 @@ func planTrim(r *web.Request, before, partitions, token string) (_ admin.TrimPla
 	t := admin.Trim{Token: token, Input: fmt.Sprintf("%q %q %q", topic, partitions, before)}
 	if t.Before, err = parseBefore(before); err != nil {
 		return admin.TrimPlan{}, err
+	}
+	t.Count = func(ctx context.Context, q protocol.CountQuery) (map[int32]int64, error) {
+		return recordview.Count(ctx, r.Caller, q)
 	}
 	selection := admin.Selection{topic: {cmp.Or(partitions, "all")}}
 	if t.Partitions, err = adminrelay.Select(r.Context(), r.Caller, api.Delete, selection); err != nil {
@@ -116,5 +122,6 @@ func trimForm(r *web.Request) (path, message string, err error) {
 		return "", "", err
 	}
 	plan, err := trim(r, r.Param("before"), r.Param("partitions"), r.Param("plan"), false)
-	return ui.TopicURL(r.Name("topic")) + "/partitions", "Deleted " + prose.Count(plan.Records, "record") + ".", err
+	message = "Deleted " + plan.Qualifier() + prose.Count(plan.Records, "record") + "."
+	return ui.TopicURL(r.Name("topic")) + "/partitions", message, err
 }

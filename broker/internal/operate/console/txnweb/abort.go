@@ -13,6 +13,7 @@ import (
 // abortURL returns the page that aborts a transaction, or "" if it cannot be aborted.
 func abortURL(t txnview.Transaction) string {
 	switch {
+	case t.Status == txnview.Hanging && t.Partitions[0].Behind > 0: // the route is for the oldest of a partition
 	case t.Status == txnview.Hanging:
 		return fmt.Sprintf("%s/partitions/%d/abort", ui.TopicURL(t.Partitions[0].Topic), t.Partitions[0].Partition)
 	case t.ID != "" && (t.Status == txnview.Open || t.Status == txnview.TwoPhase):

@@ -9,6 +9,7 @@ import (
 
 	"gregor/broker/internal/core/relay"
 	"gregor/internal/meta"
+	"gregor/internal/problem"
 )
 
 // State says whether a broker takes part in the cluster.
@@ -26,11 +27,13 @@ type Broker struct {
 	ID    int32 `json:"id"`
 	State State `json:"state"`
 	// Reason says why a broker is silent.
-	Reason     string     `json:"reason,omitempty"`
-	Controller bool       `json:"controller"`
-	QuorumRole Role       `json:"quorum_role,omitempty"`
-	Rack       string     `json:"rack,omitempty"`
-	Endpoints  []Endpoint `json:"endpoints"`
+	Reason     string `json:"reason,omitempty"`
+	Controller bool   `json:"controller"`
+	QuorumRole Role   `json:"quorum_role,omitempty"`
+	// QuorumAddress is where the other nodes reach it. The quorum remembers that while it is down.
+	QuorumAddress string     `json:"quorum_address,omitempty"`
+	Rack          string     `json:"rack,omitempty"`
+	Endpoints     []Endpoint `json:"endpoints"`
 	// Replicas counts the partitions that are assigned to the broker, and Leaders those that it leads.
 	Replicas int `json:"replicas"`
 	Leaders  int `json:"leaders"`
@@ -60,13 +63,25 @@ func endpointsOf(registered []meta.Endpoint) []Endpoint {
 	return all
 }
 
-// List returns all brokers, sorted by id. It needs DESCRIBE on the cluster.
-func List(ctx context.Context, c relay.Caller) ([]Broker, []relay.Unreachable, error) {
+// Listing is the brokers of a cluster.
+type Listing struct {
+	Brokers []Broker // by id
+	// QuorumLost is set if this broker can reach no leader of the built-in quorum. Registrations are then out of date.
+	QuorumLost *problem.Problem
+	Silent     []relay.Unreachable
+}
+
+// List returns all brokers. It needs DESCRIBE on the cluster.
+func List(ctx context.Context, c relay.Caller) (l Listing, err error) {
 	p, err := ownPlacement(ctx, c)
 	if err != nil {
-		return nil, nil, err
+		return Listing{}, err
 	}
-	return list(ctx, c, p)
+	if p.quorumLost() {
+		l.QuorumLost = new(p.Cluster.Quorum.NoLeader())
+	}
+	l.Brokers, l.Silent, err = list(ctx, c, p)
+	return l, err
 }
 
 func list(ctx context.Context, c relay.Caller, p placement) ([]Broker, []relay.Unreachable, error) {
@@ -91,12 +106,12 @@ func list(ctx context.Context, c relay.Caller, p placement) ([]Broker, []relay.U
 		b, n := broker(id), p.Cluster.Node(id)
 		b.Replicas, b.Leaders, b.irreplaceable = n.Replicas, n.Leaders, p.Cluster.Irreplaceable(id)
 	}
-	for id, role := range p.Roles {
-		broker(id).QuorumRole = role
+	for id, m := range p.Members {
+		broker(id).QuorumRole, broker(id).QuorumAddress = m.role, m.address
 	}
 	for _, registered := range live.Brokers {
 		b := broker(registered.ID)
-		b.State, b.Controller = Running, registered.ID == live.Controller
+		b.State, b.Controller = Running, registered.ID == live.Controller && !p.quorumLost()
 		b.Rack, b.Endpoints = registered.Node.Rack, endpointsOf(registered.Node.Endpoints)
 	}
 	for _, r := range replies {

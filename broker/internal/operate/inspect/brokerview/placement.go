@@ -24,13 +24,15 @@ type placement struct {
 	Topics, Partitions int
 	// Cluster judges only the ISRs of the partitions that this broker leads, since it may not know of moves of others.
 	Cluster *problem.Cluster
-	Roles   roles
+	Members members
 	// fewReplicas has the partitions with fewer replicas than a new topic would get, and wanted the most that one should have.
 	fewReplicas problem.Partitions
 	wanted      int
 	nextFailure *redundancy.Survey
 	unsynced    unsyncedTopics
 }
+
+func (p placement) quorumLost() bool { return p.Cluster.Quorum != nil && !p.Cluster.Quorum.HasLeader }
 
 func (a *Reporter) placement(req api.Request) placement {
 	live, settings := a.registry.Self().Cluster(), a.Settings()
@@ -41,7 +43,7 @@ func (a *Reporter) placement(req api.Request) placement {
 	}
 	if a.Quorum != nil {
 		quorum := a.Quorum()
-		out.Roles = rolesOf(quorum)
+		out.Members = membersOf(quorum)
 		addQuorum(c, quorum, live.Self)
 	}
 	out.nextFailure = newSurvey(c, live.Brokers)

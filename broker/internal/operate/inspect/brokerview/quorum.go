@@ -15,20 +15,24 @@ const (
 	Observer Role = "observer"
 )
 
-// roles has the members of the built-in quorum by node id. It is empty for a broker that is not in one.
-type roles map[int32]Role
+// members has the members of the built-in quorum by node id. It is empty for a broker that is not in one.
+type members map[int32]member
 
-func rolesOf(s roster.Status) roles {
-	all := roles{}
+type member struct {
+	role    Role
+	address string
+}
+
+func membersOf(s roster.Status) members {
+	all := members{}
 	for _, m := range s.Members {
-		switch {
-		case m.Node == s.Leader:
-			all[m.Node] = Leader
-		case m.Voter:
-			all[m.Node] = Voter
-		default:
-			all[m.Node] = Observer
+		role := Observer
+		if m.Node == s.Leader {
+			role = Leader
+		} else if m.Voter {
+			role = Voter
 		}
+		all[m.Node] = member{role, m.Address}
 	}
 	return all
 }

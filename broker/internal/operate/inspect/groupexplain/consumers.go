@@ -13,6 +13,7 @@ import (
 	"gregor/broker/internal/coordinator/groupcoord/grouphistory"
 	"gregor/broker/internal/core/prose"
 	"gregor/broker/internal/operate/inspect/groupview"
+	"gregor/broker/internal/operate/inspect/txnview"
 )
 
 const (
@@ -89,6 +90,15 @@ func (f *facts) judgeAll(names namer) []judged {
 	return consumers
 }
 
+// heldBack returns the offsets after the group's that an open transaction keeps out of the lag of a partition.
+func (f *facts) heldBack(p *groupview.Partition) int64 {
+	hold, held := f.holds[txnview.TopicPartition{Topic: p.Topic, Partition: p.Partition}]
+	if !held || p.Offset == nil || p.End == nil {
+		return 0
+	}
+	return p.Skips.Count(max(*p.Offset, *p.End), hold.HighWatermark)
+}
+
 // evidence sums up the figures of a consumer's partitions. A sum with a part missing is not known.
 func (f *facts) evidence(partitions []*groupview.Partition) Consumer {
 	c := Consumer{Partitions: len(partitions)}
@@ -103,7 +113,7 @@ func (f *facts) evidence(partitions []*groupview.Partition) Consumer {
 		if hasLag = hasLag && p.Unmeasured == 0; p.Records == nil {
 			continue
 		}
-		lag, age, hasAge = lag+*p.Records, max(age, valueOf(p.Millis)), hasAge && p.Millis != nil
+		lag, age, hasAge = lag+*p.Records+f.heldBack(p), max(age, valueOf(p.Millis)), hasAge && p.Millis != nil
 		rate, ok := f.consumeRate(p)
 		consumed, hasConsumed = consumed+rate, hasConsumed && ok
 		if arriving := f.flows[key(p)].produced; arriving != nil {

@@ -235,7 +235,7 @@ func (f *facts) judgeCaughtUp(p *groupview.Partition, name string) finding {
 	case !held, hold.By.Age() < heldAfter && !hold.By.Overdue():
 	case p.Offset != nil && *p.Offset > hold.LastStable: // it reads uncommitted records
 		if still := f.since(f.commits[key(p)].Moved); *p.Offset < hold.HighWatermark && still >= stuckAfter {
-			return found(Unknown, still, "its offset in %s has not moved for %s, but lag is measured only up to %s",
+			return found(Unknown, still, "its offset in %s has not moved for %s, but its pace is judged only up to %s",
 				name, prose.Duration(still), transactionName(hold.By))
 		}
 	default:

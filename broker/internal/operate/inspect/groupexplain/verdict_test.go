@@ -144,7 +144,7 @@ func TestVerdicts(t *testing.T) {
 		"transaction":       {consumer(0, 0, 5*m, heldAt(6000, 5*m)), HeldBack, `transaction "pay", which has been open`},
 		"brief txn":         {consumer(0, 0, s, heldAt(6000, s)), Healthy, "it has read everything"},
 		"reads past it":     {consumer(0, 0, s, heldAt(5000, 5*m)), Healthy, "it has read everything"},
-		"stops past it":     {consumer(0, 0, 5*m, heldAt(5000, 5*m)), Unknown, "lag is measured only up to"},
+		"stops past it":     {consumer(0, 0, 5*m, heldAt(5000, 5*m)), Unknown, "pace is judged only up to"},
 		"no commit":         {consumer(9, 0, 0, uncommitted), Unknown, "not committed an offset in orders-0"},
 		"not read yet":      {consumer(9, 0, 5*m, func(f *facts) { f.view.Partitions[0].Next = nil }), Unknown, "age"},
 		"silent":            {consumer(0, 0, s, func(f *facts) { f.Members[0].Silent = 30 * s }), Gone, "removed in 15 s"},

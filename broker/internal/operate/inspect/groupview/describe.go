@@ -31,7 +31,7 @@ func Describe(ctx context.Context, c relay.Caller, id string, members, partition
 }
 
 func (s *Source) describe(ctx context.Context, req api.Request, q detailQuery) (Detail, error) {
-	g, err := s.Read(ctx, req, string(q.ID), nil)
+	g, err := s.newSurvey(req).readGroup(ctx, req, string(q.ID), nil)
 	if err != nil {
 		return Detail{}, err
 	}

@@ -12,6 +12,7 @@ import (
 	"gregor/broker/internal/core/api"
 	"gregor/broker/internal/core/relay"
 	"gregor/broker/internal/operate/inspect/history"
+	"gregor/internal/protocol"
 )
 
 const (
@@ -27,6 +28,7 @@ func Register(registry *relay.Registry, s *Source, recorder *history.Recorder, j
 	})
 	relay.Answer(registry, askDescribe, s.describe)
 	relay.Answer(registry, askOffsets, s.groupStatus)
+	relay.AnswerWaiting(registry, protocol.LagStarts, s.lagStarts)
 }
 
 // AskCoordinator puts a question to the coordinator of a group. Other brokers must answer it with the error of

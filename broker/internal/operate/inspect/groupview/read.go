@@ -77,7 +77,7 @@ type Partition struct {
 	// Offset is the committed offset, or the start offset of a share group.
 	Offset      *int64     `json:"offset,string"`
 	CommittedAt *time.Time `json:"committed_at"`
-	// Start and End are the log start offset and the last stable offset.
+	// Start and End are the log start offset and the high watermark; but see Source.Read.
 	Start *int64 `json:"start_offset,string"`
 	End   *int64 `json:"end_offset,string"`
 	Lag
@@ -98,9 +98,14 @@ func (p Partition) Deleted() bool { return p.Offset != nil && p.Start != nil && 
 func (p Partition) HasNext() bool { return p.Records != nil && *p.Records > 0 && !p.Deleted() }
 
 // Read returns a group that this broker coordinates, as the sender of req may see it. It calls visit, unless that is
-// nil, while the group is locked.
+// nil, while the group is locked. It is for verdicts, so ends and lag go only up to the last stable offset.
 func (s *Source) Read(ctx context.Context, req api.Request, id string, visit func(groupcoord.View)) (Group, error) {
 	v := s.newSurvey(req)
+	v.meter = s.stableMeter
+	return v.readGroup(ctx, req, id, visit)
+}
+
+func (v *survey) readGroup(ctx context.Context, req api.Request, id string, visit func(groupcoord.View)) (Group, error) {
 	g, err := v.addGroup(req, id, visit)
 	if err != nil {
 		return Group{}, err
@@ -113,6 +118,7 @@ func (s *Source) Read(ctx context.Context, req api.Request, id string, visit fun
 // ReadAll is Read for several groups in one measurement. It leaves out those that cannot be read, and sets no Silent.
 func (s *Source) ReadAll(ctx context.Context, req api.Request, ids []string, visit func(groupcoord.View)) []Group {
 	v := s.newSurvey(req)
+	v.meter = s.stableMeter
 	var added []surveyed
 	for _, id := range ids {
 		if g, err := v.addGroup(req, id, visit); err == nil {

@@ -30,14 +30,16 @@ type Config struct {
 
 // Source reads the groups that this broker coordinates. It is safe for concurrent use.
 type Source struct {
-	config     Config
-	meter      *lag.Meter
-	lastSample atomic.Pointer[sample]
+	config Config
+	// meter measures the lag that is shown. Verdicts use stableMeter, because a consumer cannot be blamed for what an open
+	// transaction holds back.
+	meter, stableMeter *lag.Meter
+	lastSample         atomic.Pointer[sample]
 }
 
 // NewSource returns a source. It starts no goroutine.
 func NewSource(c Config) *Source {
-	s := &Source{config: c, meter: lag.NewMeter(c.Peers, c.Now)}
+	s := &Source{config: c, meter: lag.NewHighMeter(c.Peers, c.Now), stableMeter: lag.NewMeter(c.Peers, c.Now)}
 	s.lastSample.Store(new(sample))
 	return s
 }
@@ -48,6 +50,7 @@ const noOffset = -1
 // survey collects the offsets of some groups while they are locked, and measures them afterwards.
 type survey struct {
 	source *Source
+	meter  *lag.Meter
 	may    func(topic string) bool
 	topics map[string]*replica.Topic // nil for a topic that is hidden or does not exist
 
@@ -77,7 +80,7 @@ func (s *Source) newSurvey(req api.Request) *survey {
 }
 
 func (s *Source) surveyOf(may func(topic string) bool) *survey {
-	return &survey{source: s, may: may, topics: make(map[string]*replica.Topic)}
+	return &survey{source: s, meter: s.meter, may: may, topics: make(map[string]*replica.Topic)}
 }
 
 // topic returns a topic if it exists and is visible, and otherwise nil.
@@ -131,7 +134,7 @@ func (v *survey) measure(ctx context.Context, patience time.Duration) {
 	v.readShareOffsets(ctx)
 	ctx, cancel := context.WithTimeout(ctx, peerTimeout+patience)
 	defer cancel()
-	v.source.meter.Read(ctx, v.readings, patience)
+	v.meter.Read(ctx, v.readings, patience)
 	for _, i := range v.shareReadings {
 		r := &v.readings[i]
 		r.Records = r.Unfinished(r.Offset, int64(v.notes[i].complete))
@@ -153,7 +156,7 @@ func (v *survey) estimate(ctx context.Context) {
 	}
 	ctx, cancel := context.WithTimeout(ctx, peerTimeout)
 	defer cancel()
-	v.source.meter.Read(ctx, bounds, 0)
+	v.meter.Read(ctx, bounds, 0)
 	for i := range v.readings {
 		r := &v.readings[i]
 		b := &bounds[index[r.Partition]]

@@ -25,6 +25,8 @@ const (
 	subjectTime = 250 * time.Millisecond
 	// maxUnknownIDs limits the lookups that a step wastes on binary data that only happens to begin with a zero.
 	maxUnknownIDs = 64
+	// maxTimes is the number of dates and timestamps that are spelled out for a key or a value.
+	maxTimes = 20
 	// decodeTime ends the decoding within a batch, whose small records may each expand to megabytes.
 	decodeTime = 5 * stepTime
 )
@@ -38,7 +40,7 @@ func decodedSize(d *protocol.Decoded) int {
 	case d.Schema == nil:
 		return len(d.Problem)
 	}
-	return overhead + len(d.JSON.Data) + len(d.Schema.Subject)
+	return overhead + len(d.JSON.Data) + len(d.Schema.Subject) + len(d.Times)*4*overhead
 }
 
 // decoder decodes the records of one step with the rights of its user. The leader does this, because the other brokers
@@ -120,7 +122,11 @@ func (d *decoder) copyDecoded(r *batch.Record, part schemaclient.Part, cut int) 
 	case text == nil:
 		return nil
 	}
-	return &protocol.Decoded{JSON: copyField(text, cut), Schema: &protocol.Schema{
+	var times []protocol.DecodedTime
+	for _, t := range d.resolver.Times(d.ctx, field, maxTimes) {
+		times = append(times, protocol.DecodedTime{Field: fmt.Sprintf("%.100s", t.Field), Number: t.Number, Text: t.Text})
+	}
+	return &protocol.Decoded{JSON: copyField(text, cut), Times: times, Schema: &protocol.Schema{
 		ID: schema.ID, GUID: schema.GUID, Type: string(schema.Type), Subject: schema.Subject, Version: schema.Version,
 	}}
 }

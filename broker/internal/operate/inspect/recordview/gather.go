@@ -23,7 +23,6 @@ type gathered struct {
 	exhausted  bool
 	notJSON    bool
 	unordered  bool
-	matches    int64
 	busy       time.Duration // of the broker that took longest
 }
 
@@ -62,7 +61,6 @@ func gather(ctx context.Context, c relay.Caller, l layout, in stepRequest) (gath
 		out.notJSON = out.notJSON || reply.Value.NotJSON
 		out.busy = max(out.busy, reply.Value.Busy)
 		out.unordered = out.unordered || reply.Value.Unordered
-		out.matches += reply.Value.Matches
 	}
 	for _, reply := range replies {
 		if frontier := reply.Value.Frontier; frontier != nil {

@@ -23,7 +23,7 @@ const (
 	toDownload purpose = "value"
 	toSearch   purpose = "search"
 	toTail     purpose = "tail"
-	toContinue purpose = "" // a tail or a search, which is in the audit log already
+	toContinue purpose = "" // what is in the audit log already, or shows no record
 	toProduce  purpose = "produce"
 )
 

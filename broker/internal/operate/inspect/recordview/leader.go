@@ -77,6 +77,10 @@ func Register(registry *relay.Registry, c Config) {
 	relay.AnswerWaiting(registry, protocol.SearchFiltered, s.search)
 	relay.AnswerWaiting(registry, protocol.SearchEncodings, s.search)
 	relay.AnswerWaiting(registry, protocol.SearchRange, s.search)
+	relay.AnswerWaiting(registry, protocol.CountRecords,
+		func(ctx context.Context, req api.Request, q protocol.CountQuery) (map[int32]int64, error) {
+			return Count(ctx, registry.Caller(req), q)
+		})
 }
 
 func (s *server) search(ctx context.Context, req api.Request, q protocol.SearchQuery) (protocol.Found, error) {

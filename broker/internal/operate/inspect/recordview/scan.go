@@ -36,7 +36,6 @@ type scan struct {
 	selected  selection
 	scanned   int64 // bytes
 	exhausted bool  // a batch was left unread for lack of time or bytes
-	counted   int64 // matches, with Count
 
 	// The current partition.
 	at        *progress
@@ -77,7 +76,7 @@ func (server *server) runStep(
 		}
 	}
 	s.selected.putBack(out.Partitions)
-	out.Records, out.Matches, out.Bytes, out.Busy = s.selected.records, s.counted, s.scanned, time.Since(began)
+	out.Records, out.Bytes, out.Busy = s.selected.records, s.scanned, time.Since(began)
 	out.Exhausted, out.NotJSON = s.exhausted, s.notJSON || s.matcher.NotJSON()
 	return out
 }
@@ -270,7 +269,7 @@ func (s *scan) findMatches() (all bool) {
 			continue
 		}
 		if s.Count {
-			s.counted++
+			s.at.Matches++
 			continue
 		}
 		if len(s.matches) == 2*s.Records {

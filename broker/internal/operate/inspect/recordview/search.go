@@ -46,7 +46,10 @@ func CountRest(ctx context.Context, c relay.Caller, q protocol.SearchQuery) (mat
 	}
 	in.Count = true
 	g, err := gather(ctx, c, l, in)
-	return g.matches, err == nil && !g.exhausted && len(g.Unavailable) == 0
+	for _, p := range g.partitions {
+		matches += p.Matches
+	}
+	return matches, err == nil && !g.exhausted && len(g.Unavailable) == 0
 }
 
 // searchStep compares keys as they are shown if q.KeyAsShown is set, and otherwise as they are stored.

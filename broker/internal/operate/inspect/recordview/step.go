@@ -127,8 +127,7 @@ type stepResult struct {
 	// Frontier is the best rank that a match can have in what the step had no time to search.
 	Frontier *int64 `json:",omitempty"`
 	// Unordered says that the limits of the step were too small to compare the partitions.
-	Unordered bool  `json:",omitempty"`
-	Matches   int64 `json:",omitempty"` // with Count
+	Unordered bool `json:",omitempty"`
 }
 
 // progress is what a step did in one partition.
@@ -138,6 +137,7 @@ type progress struct {
 	Held        int64          // the offsets from Readable.To to the high watermark
 	First, Next int64          // the positions before and after the step
 	Skips       skipped.Ranges `json:",omitempty"`
+	Matches     int64          `json:",omitempty"` // with Count
 	Opened      bool           // the fields above are set
 	Code        int16
 	Message     string

@@ -22,6 +22,7 @@ type Topic struct {
 	Partitions int32  `json:"partitions"`
 	Replicas   int32  `json:"replication_factor"` // of partition 0
 	Health     Health `json:"health"`
+	Closed     int32  `json:"closed_partitions"` // for producers, for consumers or for both
 	Usage
 	// Retention is nil if the user may not see the topic's settings.
 	Retention *Retention `json:"retention,omitempty"`
@@ -42,6 +43,7 @@ type Health string
 // The states, from the best to the worst.
 const (
 	Healthy         Health = "healthy"
+	Closed          Health = "closed"  // only of a topic: a partition is closed for producers or for consumers
 	Unknown         Health = "unknown" // a leader has not reported, so its figures are missing
 	UnderReplicated Health = "under_replicated"
 	UnderMinISR     Health = "under_min_isr"
@@ -50,7 +52,7 @@ const (
 
 // rank puts the worst state first.
 func (h Health) rank() listing.Value {
-	return listing.Number(slices.Index([]Health{Offline, UnderMinISR, UnderReplicated, Unknown, Healthy}, h))
+	return listing.Number(slices.Index([]Health{Offline, UnderMinISR, UnderReplicated, Unknown, Closed, Healthy}, h))
 }
 
 func (t *Topic) health() Health {
@@ -63,6 +65,8 @@ func (t *Topic) health() Health {
 		return UnderReplicated
 	case t.reported < t.Partitions:
 		return Unknown
+	case t.Closed > 0:
+		return Closed
 	}
 	return Healthy
 }
@@ -239,7 +243,7 @@ func (l *local) topic(_ context.Context, req api.Request, name string) (Topic, e
 }
 
 func (l *local) row(req api.Request, view *cluster.Snapshot, t *replica.Topic) Topic {
-	partitions := t.Announced()
+	partitions, conf := t.Announced(), t.Config()
 	first := partitions[0].Leadership()
 	row := Topic{
 		Name: t.Name, Internal: systemtopic.IsInternal(t.Name), Usage: l.usage(t),
@@ -249,10 +253,12 @@ func (l *local) row(req api.Request, view *cluster.Snapshot, t *replica.Topic) T
 		if p.Metadata(view).Leader == replica.NoLeader {
 			row.Offline++
 		}
+		if accessTo(conf, p.Index) != (Access{Write: true, Read: true}) {
+			row.Closed++
+		}
 	}
 	row.Health = row.health()
 	if req.May(api.DescribeConfigs, api.Topic(t.Name)) {
-		conf := t.Config()
 		limits := maintenance.Limits(conf)
 		row.Retention = &Retention{Millis: limits.Ms, Bytes: limits.Bytes, Compact: conf.CleanupPolicy.Compact}
 		row.Retention.Groups = conf.RetentionGroups

@@ -18,6 +18,7 @@ import (
 	"gregor/broker/internal/core/relay"
 	"gregor/broker/internal/operate/inspect/listing"
 	"gregor/broker/internal/replication/replica"
+	"gregor/internal/config"
 )
 
 // Partition is a row of the list of a topic's partitions.
@@ -39,6 +40,13 @@ type Partition struct {
 type Access struct {
 	Write bool `json:"write"`
 	Read  bool `json:"read"`
+}
+
+func accessTo(conf *config.Topic, partition int32) Access {
+	return Access{
+		Write: conf.Writable == nil || conf.Writable.Has(partition),
+		Read:  conf.Readable == nil || conf.Readable.Has(partition),
+	}
 }
 
 // Log describes the leader's log.
@@ -209,10 +217,7 @@ func (l *local) partitions(_ context.Context, req api.Request, s partitionSet) (
 	rows := make([]Partition, len(partitions))
 	for i, p := range partitions {
 		if rows[i] = describePartition(view, p); showSettings {
-			rows[i].Open = &Access{
-				Write: conf.Writable == nil || conf.Writable.Has(p.Index),
-				Read:  conf.Readable == nil || conf.Readable.Has(p.Index),
-			}
+			rows[i].Open = new(accessTo(conf, p.Index))
 		}
 		if log := rows[i].Log; log != nil && conf.RemoteStorageEnable {
 			log.Remote, _ = l.remote(p) // Explain gives the cause, to those who may see the settings
@@ -244,7 +249,7 @@ func describePartition(view *cluster.Snapshot, p *replica.Partition) Partition {
 		// The offsets only grow, so reading the smallest first keeps them in order.
 		row.Log = &Log{
 			Start: p.Log.StartOffset(), LastStable: p.Log.LastStable(), HighWatermark: p.Log.HighWatermark(),
-			End: p.Log.EndOffset(), Bytes: p.Log.Size(), LastWrite: timeOf(p.Log.NewestTimestamp()),
+			End: p.Log.EndOffset(), Bytes: p.Log.Size(), LastWrite: timeOf(p.Log.LastWrite()),
 		}
 		row.Log.Records = p.Log.Skips().Count(row.Log.Start, row.Log.HighWatermark)
 	}

@@ -20,7 +20,7 @@ type Usage struct {
 	Records   int64 `json:"records"`
 	Bytes     int64 `json:"size_bytes"` // on the leaders
 	DiskBytes int64 `json:"disk_bytes"` // on all replicas
-	// LastWrite is the timestamp of the newest record, which the producer may have chosen.
+	// LastWrite is when a leader last appended a record, whatever its timestamp.
 	LastWrite time.Time `json:"last_write,omitzero"`
 	history.Rates
 
@@ -60,7 +60,7 @@ func (l *local) usage(t *replica.Topic) (u Usage) {
 		u.reported++
 		u.Records += p.Log.Skips().Count(p.Log.StartOffset(), p.Log.HighWatermark())
 		u.Bytes += size
-		newest = max(newest, p.Log.NewestTimestamp())
+		newest = max(newest, p.Log.LastWrite())
 		if p.Log.Err() != nil {
 			u.Offline++
 		}

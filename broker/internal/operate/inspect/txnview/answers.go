@@ -1,7 +1,9 @@
 package txnview
 
 import (
+	"cmp"
 	"context"
+	"slices"
 	"time"
 
 	"gregor/broker/internal/coordinator/txncoord"
@@ -50,9 +52,10 @@ func Register(r *relay.Registry, c Config) {
 type leaderAnswer struct {
 	Pins      []pin
 	Truncated bool
+	Offline   int `json:",omitempty"` // the partitions that have no leader
 }
 
-// pin is what the log of a partition knows of the transaction at its last stable offset.
+// pin is what the log of a partition knows of an open transaction, usually the one at its last stable offset.
 type pin struct {
 	Partition Partition
 	// Hidden is set if the user may not read the topic. Marked is set if the transaction already has its marker. With
@@ -76,29 +79,38 @@ func (c Config) pinnedPartitions(_ context.Context, req api.Request, scope Scope
 			continue
 		}
 		for _, p := range t.Partitions() {
-			if scope.Partition != nil && *scope.Partition != p.Index || !p.Leadership().IsLeader || p.Log == nil {
+			if scope.Partition != nil && *scope.Partition != p.Index {
 				continue
 			}
-			found, ok := findPin(p.Log, c.Now())
-			if !ok {
-				continue
+			if l := p.Leadership(); l.Leader == replica.NoLeader && !l.Deleting && !t.Internal {
+				a.Offline++
 			}
-			if len(a.Pins) == MaxPartitions {
-				a.Truncated = true
+			if p.Leadership().IsLeader && p.Log != nil {
+				a.Pins = append(a.Pins, c.visiblePins(req, p, scope.Later)...)
+			}
+			if len(a.Pins) > MaxPartitions {
+				a.Pins, a.Truncated = a.Pins[:MaxPartitions], true
 				return a, nil
 			}
-			found.Partition.Topic, found.Partition.Partition = t.Name, p.Index
-			if !found.Marked {
-				found.Doubt = c.Coordinator.Doubt(p, found.Producer.ID)
-			}
-			if !req.May(api.Read, api.Topic(t.Name)) {
-				found = pin{Partition: found.Partition, Hidden: true, Producer: noProducer()}
-				found.Partition.Later = 0
-			}
-			a.Pins = append(a.Pins, found)
 		}
 	}
 	return a, nil
+}
+
+func (c Config) visiblePins(req api.Request, p *replica.Partition, later bool) []pin {
+	pins := findPins(p.Log, c.Now(), later)
+	for i := range pins {
+		found := &pins[i]
+		found.Partition.Topic, found.Partition.Partition = p.Topic.Name, p.Index
+		if !req.May(api.Read, api.Topic(p.Topic.Name)) {
+			found.Partition.Later = 0
+			return []pin{{Partition: found.Partition, Hidden: true, Producer: noProducer()}}
+		}
+		if !found.Marked {
+			found.Doubt = c.Coordinator.Doubt(p, found.Producer.ID)
+		}
+	}
+	return pins
 }
 
 func (c Config) topicsIn(scope Scope) (topics []*replica.Topic) {
@@ -115,40 +127,53 @@ func (c Config) topicsIn(scope Scope) (topics []*replica.Topic) {
 
 func noProducer() txn.Producer { return txn.Producer{ID: -1, Epoch: -1} }
 
-// findPin reports false if nothing is held back, or if the last stable offset has moved during the search.
-func findPin(l *log.Log, now time.Time) (pin, bool) {
+// findPins returns the transaction at the last stable offset, and with later the others in their order. It returns
+// nothing if nothing is held back, or if the last stable offset has moved during the search.
+func findPins(l *log.Log, now time.Time, later bool) (pins []pin) {
 	high := l.HighWatermark()
 	stable := l.LastStable()
 	if stable >= high {
-		return pin{}, false
+		return nil
 	}
-	found := pin{Marked: true, Producer: noProducer()}
-	producers := l.OpenTransactions()
-	open := len(producers)
-	for _, p := range producers {
-		if p.TxnFirstOffset <= stable && (found.Marked || p.TxnFirstOffset < found.FirstOffset) {
-			found = pin{Producer: txn.Producer{ID: p.ProducerID, Epoch: p.Epoch}, FirstOffset: p.TxnFirstOffset}
-			if p.LastTimestamp > 0 && p.LastTimestamp <= now.UnixMilli() { // the producer may have chosen any
-				found.LastWrite = time.UnixMilli(p.LastTimestamp).UTC()
-				found.IdleMillis = now.UnixMilli() - p.LastTimestamp
-			}
+	for _, p := range l.OpenTransactions() {
+		found := pin{Producer: txn.Producer{ID: p.ProducerID, Epoch: p.Epoch}, FirstOffset: p.TxnFirstOffset}
+		if p.LastTimestamp > 0 && p.LastTimestamp <= now.UnixMilli() { // the producer may have chosen any
+			found.LastWrite = time.UnixMilli(p.LastTimestamp).UTC()
+			found.IdleMillis = now.UnixMilli() - p.LastTimestamp
+		}
+		pins = append(pins, found)
+	}
+	slices.SortFunc(pins, func(a, b pin) int { return cmp.Compare(a.FirstOffset, b.FirstOffset) })
+	if len(pins) == 0 || pins[0].FirstOffset > stable {
+		pins = slices.Insert(pins, 0, pin{Marked: true, Producer: noProducer()})
+	}
+	open := len(pins)
+	if !later {
+		pins = pins[:1]
+	}
+	for i := range pins {
+		found := &pins[i]
+		found.Partition = Partition{LastStable: stable, HighWatermark: high, Later: open - 1 - i}
+		if i > 0 {
+			found.Partition.Behind = found.FirstOffset
+		}
+		from := min(max(stable, found.Partition.Behind), high)
+		found.Partition.Waiting = l.Skips().Count(from, high)
+		if err := l.CheckComplete(from, high); err != nil {
+			found.Loss = err.Error()
 		}
 	}
-	if !found.Marked {
-		open--
+	if l.LastStable() != stable {
+		return nil
 	}
-	if err := l.CheckComplete(stable, high); err != nil {
-		found.Loss = err.Error()
-	}
-	waiting := l.Skips().Count(stable, high)
-	found.Partition = Partition{LastStable: stable, HighWatermark: high, Waiting: waiting, Later: open}
-	return found, l.LastStable() == stable
+	return pins
 }
 
 // coordinatorQuery asks for one transactional id, or for those of some producers, in any state.
 type coordinatorQuery struct {
 	ID        []byte
 	Producers []int64
+	Open      bool `json:",omitempty"` // adds all that are running
 }
 
 type coordinatorAnswer struct {
@@ -186,7 +211,7 @@ func (c Config) coordinated(_ context.Context, req api.Request, q coordinatorQue
 	}
 	var found []txncoord.Snapshot
 	found, a.Searched = c.Coordinator.Inspect(func(t *txn.Txn) bool {
-		return t.ID() == id || producers[t.Producer().ID]
+		return t.ID() == id || producers[t.Producer().ID] || (q.Open && isRunning(t.State()))
 	})
 	if t := c.Catalog.ByName(replica.TransactionsTopic); t != nil {
 		a.Partitions = len(t.Partitions())
@@ -198,6 +223,10 @@ func (c Config) coordinated(_ context.Context, req api.Request, q coordinatorQue
 		}
 	}
 	return a, nil
+}
+
+func isRunning(s txn.State) bool {
+	return s == txn.Ongoing || s == txn.PrepareCommit || s == txn.PrepareAbort
 }
 
 // visiblePart gives a user who may not describe the transactional id only the fate of a transaction, and only if it

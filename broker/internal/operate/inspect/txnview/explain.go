@@ -63,7 +63,7 @@ func explainOne(ctx context.Context, c relay.Caller, id string) (Report, error) 
 		return Report{}, s.missing(id, all)
 	}
 	own := all.found[0]
-	held, err := s.holding(ctx, Scope{})
+	held, err := s.holding(ctx, Scope{Later: true})
 	if err != nil {
 		return Report{}, err
 	}
@@ -78,7 +78,7 @@ func explainOne(ctx context.Context, c relay.Caller, id string) (Report, error) 
 		case t.ID == id:
 			related[0] = t
 		case t.ProducerID == own.Producer.ID,
-			slices.ContainsFunc(t.Partitions, func(p Partition) bool { return inTransaction[nameOf(p)] }):
+			slices.ContainsFunc(t.Partitions, func(p Partition) bool { return p.Behind == 0 && inTransaction[nameOf(p)] }):
 			related = append(related, t)
 		}
 	}

@@ -20,6 +20,8 @@ import (
 type Scope struct {
 	Topics    []string
 	Partition *int32
+	// Later adds the transactions that are open behind the oldest one of a partition.
+	Later bool `json:",omitempty"`
 }
 
 // Holding returns the transactions that hold back the partitions of a scope. It leaves out the topics that do not
@@ -31,7 +33,7 @@ func Holding(ctx context.Context, c relay.Caller, scope Scope) (Report, error) {
 		return Report{}, err
 	}
 	r := s.report(held)
-	r.Summary = summarize(r)
+	r.Summary = s.summarize(r)
 	return r, nil
 }
 
@@ -50,6 +52,7 @@ type search struct {
 	caller    relay.Caller
 	silent    map[int32]relay.Unreachable
 	truncated bool
+	offline   int  // partitions without a leader
 	ledHere   bool // leaves out the partitions of other leaders
 }
 
@@ -88,6 +91,7 @@ func (s *search) pins(ctx context.Context, scope Scope) ([]pin, error) {
 	var pins []pin
 	for _, r := range replies {
 		s.truncated = s.truncated || r.Value.Truncated
+		s.offline = max(s.offline, r.Value.Offline)
 		for _, p := range r.Value.Pins {
 			p.Partition.Leader = r.Broker
 			pins = append(pins, p)
@@ -95,11 +99,11 @@ func (s *search) pins(ctx context.Context, scope Scope) ([]pin, error) {
 	}
 	slices.SortFunc(pins, func(a, b pin) int { return comparePartitions(a.Partition, b.Partition) })
 	// Two brokers may both claim a partition while its leadership moves.
-	return slices.CompactFunc(pins, func(a, b pin) bool { return nameOf(a.Partition) == nameOf(b.Partition) }), err
+	return slices.CompactFunc(pins, func(a, b pin) bool { return comparePartitions(a.Partition, b.Partition) == 0 }), err
 }
 
 func comparePartitions(a, b Partition) int {
-	return cmp.Or(cmp.Compare(a.Topic, b.Topic), cmp.Compare(a.Partition, b.Partition))
+	return cmp.Or(cmp.Compare(a.Topic, b.Topic), cmp.Compare(a.Partition, b.Partition), cmp.Compare(a.Behind, b.Behind))
 }
 
 // coordinators is the sum of the coordinators' answers.
@@ -262,17 +266,20 @@ func join(pins []pin, found []coordinated) (held []Transaction, unclaimed []pin)
 
 // stillPinned drops the transactions that have ended since the leaders were asked, and so had no coordinator.
 func (s *search) stillPinned(ctx context.Context, before []pin) ([]pin, error) {
+	type key struct {
+		at          TopicPartition
+		firstOffset int64
+	}
 	var scope Scope
-	firstOffsets := make(map[TopicPartition]int64)
+	suspected := make(map[key]bool)
 	for _, p := range before {
-		scope.Topics = append(scope.Topics, p.Partition.Topic)
-		firstOffsets[nameOf(p.Partition)] = p.FirstOffset
+		scope.Topics, scope.Later = append(scope.Topics, p.Partition.Topic), scope.Later || p.Partition.Behind > 0
+		suspected[key{nameOf(p.Partition), p.FirstOffset}] = true
 	}
 	scope.Topics = slices.Compact(scope.Topics)
 	after, err := s.pins(ctx, scope)
 	return slices.DeleteFunc(after, func(p pin) bool {
-		first, suspected := firstOffsets[nameOf(p.Partition)]
-		return !suspected || p.Producer.ID < 0 || p.FirstOffset != first
+		return p.Producer.ID < 0 || !suspected[key{nameOf(p.Partition), p.FirstOffset}]
 	}), err
 }
 

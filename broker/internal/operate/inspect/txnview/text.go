@@ -16,6 +16,17 @@ const maxSentences = 5
 const uncertainCaveat = "A partition has lost the end of its log, so the held records may be those of an earlier " +
 	"transaction, and the producer cannot write there. They may still hang when this one has ended; look again then."
 
+func (s *search) summarize(r Report) []string {
+	if s.offline == 0 {
+		return summarize(r)
+	}
+	lack := "The transactions in " + prose.Count(s.offline, "partition") + " without a leader are not known."
+	if len(r.Transactions) == 0 {
+		return []string{lack, "No transaction holds back read_committed consumers in the other partitions."}
+	}
+	return append([]string{lack}, summarize(r)...)
+}
+
 func summarize(r Report) []string {
 	if len(r.Transactions) == 0 {
 		if len(r.Silent) > 0 {
@@ -112,7 +123,7 @@ func describeHanging(t Transaction, commit advice.Line) advice.Text {
 
 func describeUncertain(t Transaction, p pin) advice.Text {
 	show := advice.Command("consume", advice.Operand(p.Partition.Topic), "--partition", p.Partition.Partition,
-		"--from", p.Partition.LastStable, "--count", 1, "--read-uncommitted")
+		"--from", max(p.Partition.LastStable, p.Partition.Behind), "--count", 1, "--read-uncommitted")
 	application := "the application"
 	if p.owner != "" {
 		application += " with the transactional id " + prose.Quote(p.owner)
@@ -130,5 +141,5 @@ func heldRecords(t Transaction) string {
 		return fmt.Sprintf("%s in %s-%d and %s", records, first.Topic, first.Partition,
 			prose.Count(others, "other partition"))
 	}
-	return fmt.Sprintf("%s in %s-%d, from offset %d", records, first.Topic, first.Partition, first.LastStable)
+	return fmt.Sprintf("%s in %s-%d, from offset %d", records, first.Topic, first.Partition, max(first.LastStable, first.Behind))
 }

@@ -25,6 +25,15 @@ func CheckCoordinators(ctx context.Context, client *kadm.Client, log string) err
 	return checkLeaders(topics[log])
 }
 
+// ListGroups returns the groups that it could list, and an error if there may be others.
+func ListGroups(ctx context.Context, client *kadm.Client) (kadm.ListedGroups, error) {
+	listed, err := client.ListGroups(ctx)
+	if err != nil {
+		return listed, err
+	}
+	return listed, CheckCoordinators(ctx, client, GroupLog)
+}
+
 func checkLeaders(log kadm.TopicDetail) error {
 	for _, p := range log.Partitions.Sorted() {
 		if p.Leader < 0 {

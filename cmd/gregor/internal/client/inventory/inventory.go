@@ -54,7 +54,7 @@ type Size int64
 func (s Size) String() string { return strings.ReplaceAll(humanize.IBytes(uint64(max(s, 0))), " ", "") }
 
 // Sum returns a+b, or nil if one of them is unknown.
-func Sum[N ~int64](a, b *N) *N {
+func Sum[N ~int64 | ~float64](a, b *N) *N {
 	if a == nil || b == nil {
 		return nil
 	}
@@ -193,7 +193,7 @@ func Offset(offsets kadm.ListedOffsets, topic string, partition int32) *int64 {
 // Table returns a function that prints one row for each topic.
 func Table(topics []Topic) func(*terminal.Page) {
 	return func(p *terminal.Page) {
-		p.Row("TOPIC", "PARTITIONS", "REPLICAS", "RECORDS", "SIZE")
+		p.Row("TOPIC", "PARTITIONS", "REPLICAS", "OFFSETS", "SIZE")
 		for _, t := range topics {
 			p.Row(t.Name, t.PartitionCount, t.ReplicationFactor, t.Records, t.Bytes)
 		}

@@ -26,6 +26,7 @@ func describe(ctx context.Context, s *admin.Session, name string) error {
 	var show func(*terminal.Page)
 	switch {
 	case err == nil:
+		discountMarkers(ctx, s, []*group{g})
 		addTimeLag(ctx, s, g.Partitions)
 		show = g.show
 	case len(backlog.Queues) > 0:

@@ -35,11 +35,12 @@ func listCommand(s *admin.Session) *cobra.Command {
 		Example: `  gregor group list
   gregor group list --format json | jq '.[] | select(.lag > 1000)'`,
 		Args: usage.Args,
-		RunE: s.Run(func(ctx context.Context, _ []string) error {
+		RunE: question.Run(s, func(ctx context.Context, _ []string) error {
 			groups, err := load(ctx, s, nil)
 			if err != nil {
 				return err
 			}
+			discountMarkers(ctx, s, groups)
 			return s.Print(summaries(groups), table(groups...))
 		}),
 	}
@@ -67,8 +68,8 @@ func describeCommand(s *admin.Session) *cobra.Command {
 		Use:        "describe GROUP",
 		SuggestFor: []string{"show", "info", "lag"},
 		Short:      "Show a group's members and its lag in each partition",
-		Long: `Shows a group's members and offsets. LAG counts the stored offsets from the
-committed one to the end. LAG-TIME is the next record's age by its timestamp.
+		Long: `Shows a group's members and offsets. LAG counts the offsets from the next record
+to read up to the end. LAG-TIME is that record's age by its timestamp.
 
 In a share group, START is the offset of the oldest unfinished record, and LAG
 is the number of unfinished records.

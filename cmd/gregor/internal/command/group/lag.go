@@ -3,6 +3,7 @@ package group
 import (
 	"cmp"
 	"context"
+	"iter"
 	"sync"
 	"time"
 
@@ -11,7 +12,10 @@ import (
 
 	"gregor/cmd/gregor/internal/client/admin"
 	"gregor/cmd/gregor/internal/client/inventory"
+	"gregor/cmd/gregor/internal/client/question"
 	"gregor/cmd/gregor/internal/term/terminal"
+	"gregor/internal/protocol"
+	"gregor/internal/protocol/placement"
 	"gregor/log/skipped"
 )
 
@@ -54,16 +58,18 @@ func addLag(ctx context.Context, s *admin.Session, groups []*group) {
 	var starts kadm.ListedOffsets
 	var listed sync.WaitGroup
 	topics = admin.Unique(topics)
-	// Without a start offset, the lag includes the records that retention has deleted.
-	listed.Go(func() { starts, _ = s.Admin.ListStartOffsets(listing, topics...) })
+	var startErr error
+	listed.Go(func() { starts, startErr = s.Admin.ListStartOffsets(listing, topics...) })
 	ends, err := s.Admin.ListEndOffsets(listing, topics...)
+	listed.Wait()
 	if err = cmp.Or(err, ends.Error()); err != nil {
 		s.Warnf("the lag of some partitions is unknown: %v", s.Connection.Explain(err))
+	} else if err = cmp.Or(startErr, starts.Error()); err != nil {
+		s.Warnf("the lag may include records that are deleted: %v", s.Connection.Explain(err))
 	}
 	ctx, cancel = s.BestEffort(ctx) // an offline partition can use up the time of the listing
 	defer cancel()
 	skips := inventory.Skips(ctx, s.Client, ends)
-	listed.Wait()
 	for _, g := range groups {
 		total := new(int64)
 		for _, p := range g.Partitions {
@@ -80,6 +86,44 @@ func addLag(ctx context.Context, s *admin.Session, groups []*group) {
 			}
 			total = inventory.Sum(total, p.Lag)
 			g.Lag = total
+		}
+	}
+}
+
+// discountMarkers takes the transaction markers before each next record out of the lag, as the console and the metrics
+// do. Otherwise a group that has read everything would lag. Apache Kafka cannot tell, and its own tools count them.
+func discountMarkers(ctx context.Context, s *admin.Session, groups []*group) {
+	var asked []protocol.PartitionOffset
+	for _, p := range lagging(groups) {
+		asked = append(asked, protocol.PartitionOffset{ID: placement.ID{Topic: p.Topic, Partition: p.Partition}, Offset: p.next()})
+	}
+	if len(asked) == 0 {
+		return
+	}
+	ctx, cancel := s.BestEffort(ctx)
+	defer cancel()
+	var next []int64
+	if _, err := question.Ask(ctx, s, protocol.LagStarts, asked, &next); err != nil || len(next) != len(asked) {
+		return
+	}
+	for g, p := range lagging(groups) {
+		markers := min(*p.Lag, p.skips.Count(p.next(), next[0]))
+		next = next[1:]
+		*p.Lag -= markers
+		if g.Lag != nil {
+			*g.Lag -= markers
+		}
+	}
+}
+
+func lagging(groups []*group) iter.Seq2[*group, *partition] {
+	return func(yield func(*group, *partition) bool) {
+		for _, g := range groups {
+			for _, p := range g.Partitions {
+				if p.Lag != nil && *p.Lag > 0 && !yield(g, p) {
+					return
+				}
+			}
 		}
 	}
 }

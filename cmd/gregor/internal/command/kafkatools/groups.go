@@ -34,8 +34,8 @@ func (c *call) groups(ctx context.Context) error {
 		return err
 	}
 	return c.connected(ctx, func(ctx context.Context) error {
-		listed, err := c.Admin.ListGroups(ctx)
-		if err = cmp.Or(err, inventory.CheckCoordinators(ctx, c.Admin, inventory.GroupLog)); err != nil {
+		listed, err := inventory.ListGroups(ctx, c.Admin)
+		if err != nil {
 			return err
 		}
 		consumers := slices.DeleteFunc(listed.Groups(), func(name string) bool {

@@ -10,6 +10,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kadm"
 
+	"gregor/cmd/gregor/internal/client/inventory"
 	"gregor/cmd/gregor/internal/command/mirror/records"
 )
 
@@ -29,7 +30,7 @@ func (b *copyBack) readGroups(ctx context.Context, pattern *string) error {
 	}
 	var listed kadm.ListedGroups
 	err = b.local.Do(ctx, "listing the groups", func(ctx context.Context) (err error) {
-		listed, err = b.local.Admin.ListGroups(ctx)
+		listed, err = inventory.ListGroups(ctx, b.local.Admin)
 		return err
 	})
 	if err != nil {

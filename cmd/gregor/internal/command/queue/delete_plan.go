@@ -9,6 +9,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kerr"
 
+	"gregor/cmd/gregor/internal/client/inventory"
 	"gregor/cmd/gregor/internal/command/group"
 	changes "gregor/internal/admin"
 	"gregor/internal/admin/queues"
@@ -71,6 +72,9 @@ func (d *deletion) find(ctx context.Context, topic string) (*removal, error) {
 	}
 	if len(list.Silent) > 0 {
 		return nil, fmt.Errorf("another queue may use the same topics, since %v; try again later", list.Silent[0])
+	}
+	if err := inventory.CheckCoordinators(ctx, d.Admin, inventory.GroupLog); err != nil {
+		return nil, fmt.Errorf("another queue may use the same topics: %w", err)
 	}
 	if len(onTopic(list.Items, topic)) == 0 {
 		return nil, noQueue(topic)

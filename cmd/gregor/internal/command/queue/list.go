@@ -2,6 +2,7 @@ package queue
 
 import (
 	"context"
+	"fmt"
 	"slices"
 	"strconv"
 	"time"
@@ -35,7 +36,7 @@ OLDEST is the age of the oldest job that is waiting or running.`,
 			if err != nil {
 				return err
 			}
-			question.WarnOfSilent(s, list.Silent)
+			warnOfMissing(ctx, s, list)
 			defer warnOfProblems(s, list.Items)
 			return s.Print(list.Items, func(p *terminal.Page) { inventory.ShowQueues(p, list.Items) })
 		}),
@@ -63,8 +64,11 @@ func describeCommand(s *admin.Session) *cobra.Command {
 			if err != nil {
 				return err
 			}
-			question.WarnOfSilent(s, list.Silent)
+			complete := warnOfMissing(ctx, s, list)
 			found := onTopic(list.Items, args[0])
+			if len(found) == 0 && !complete {
+				return fmt.Errorf("queue %q is not among those that could be listed; try again when all brokers run", args[0])
+			}
 			if len(found) == 0 {
 				return noQueue(args[0])
 			}
@@ -108,6 +112,16 @@ func showSettings(p *terminal.Page, described []description) {
 func listQueues(ctx context.Context, s *admin.Session) (list protocol.Queues, err error) {
 	_, err = question.Ask(ctx, s, protocol.ListQueues, struct{}{}, &list)
 	return list, err
+}
+
+// warnOfMissing reports whether every group coordinator has had its part in a list.
+func warnOfMissing(ctx context.Context, s *admin.Session, list protocol.Queues) (complete bool) {
+	question.WarnOfSilent(s, list.Silent)
+	offline := inventory.CheckCoordinators(ctx, s.Admin, inventory.GroupLog)
+	if offline != nil {
+		s.Warnf("some queues may be missing: %v", offline)
+	}
+	return len(list.Silent) == 0 && offline == nil
 }
 
 func onTopic(all []protocol.Queue, topic string) []protocol.Queue {

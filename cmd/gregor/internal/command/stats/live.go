@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"context"
 	"fmt"
+	"math"
 	"slices"
 	"time"
 
@@ -22,18 +23,27 @@ type sample struct {
 	topics []inventory.Topic
 }
 
-// rate is how fast end offsets and logs grew between two samples.
+// rate is how fast end offsets and logs grew between two samples. A figure is nil if a partition's part in it is unknown.
 type rate struct {
-	Records float64 `json:"records_per_second"`
-	Bytes   float64 `json:"bytes_per_second"`
+	Records *float64 `json:"records_per_second"`
+	Bytes   *float64 `json:"bytes_per_second"`
 }
+
+func zeroRate() rate { return rate{new(float64), new(float64)} }
+
+func (r rate) plus(more rate) rate {
+	return rate{inventory.Sum(r.Records, more.Records), inventory.Sum(r.Bytes, more.Bytes)}
+}
+
+// pace puts the topics whose rate is unknown before the busiest.
+func (r rate) pace() float64 { return *cmp.Or(r.Records, new(math.Inf(1))) }
 
 type topicRate struct {
 	Topic string `json:"topic"`
 	rate
 }
 
-// rates has the total, and the topics that grew, the busiest first.
+// rates has the total, and the topics that grew or may have, the busiest first.
 type rates struct {
 	Time time.Time `json:"time"`
 	rate
@@ -47,7 +57,8 @@ func liveCommand(s *stats) *cobra.Command {
 		Short:   "Show records and bytes written per second, until Ctrl-C",
 		Long: `Shows how fast topics grow. Bytes are the growth on the leaders' disks, so they
 are compressed, and too low for an interval in which retention deletes a
-segment.`,
+segment. Records include transaction markers. A rate is - if a partition does
+not answer, and bytes need DESCRIBE on the cluster.`,
 		Example: `  gregor cluster stats live
   gregor cluster stats live orders --interval 10s -n 1 --format json`,
 		Args:              usage.Args,
@@ -104,31 +115,29 @@ func between(previous, current sample) rates {
 		before[t.Name] = t.Partitions
 	}
 	seconds := current.time.Sub(previous.time).Seconds()
-	all := rates{Time: current.time, Topics: []topicRate{}}
+	all := rates{Time: current.time, rate: zeroRate(), Topics: []topicRate{}}
 	for _, t := range current.topics {
-		var r rate
-		old := before[t.Name]
+		r, old := zeroRate(), before[t.Name]
 		for i := range min(len(old), len(t.Partitions)) {
-			if p := t.Partitions[i]; old[i].End != nil && p.End != nil {
-				r.Records += float64(p.Skips.Count(*old[i].End, *p.End)) / seconds
-			}
-			r.Bytes += growth(old[i].Bytes, t.Partitions[i].Bytes) / seconds
+			r = r.plus(growth(old[i], t.Partitions[i], seconds))
 		}
-		if r.Records > 0 {
-			all.Records += r.Records
-			all.Bytes += r.Bytes
+		if r.pace() > 0 {
+			all.rate = all.plus(r)
 			all.Topics = append(all.Topics, topicRate{t.Name, r})
 		}
 	}
-	slices.SortStableFunc(all.Topics, func(a, b topicRate) int { return cmp.Compare(b.Records, a.Records) })
+	slices.SortStableFunc(all.Topics, func(a, b topicRate) int { return cmp.Compare(b.pace(), a.pace()) })
 	return all
 }
 
-func growth(from, to *inventory.Size) float64 {
-	if from == nil || to == nil {
-		return 0
+func growth(from, to inventory.Partition, seconds float64) (r rate) {
+	if from.End != nil && to.End != nil {
+		r.Records = new(float64(to.Skips.Count(*from.End, *to.End)) / seconds)
 	}
-	return float64(max(*to-*from, 0))
+	if from.Bytes != nil && to.Bytes != nil {
+		r.Bytes = new(float64(max(*to.Bytes-*from.Bytes, 0)) / seconds)
+	}
+	return r
 }
 
 // show uses fixed widths, so that the columns of successive reports line up.
@@ -138,7 +147,13 @@ func (r rates) show(p *terminal.Page) {
 		rows = append([]topicRate{{"(total)", r.rate}}, rows...)
 	}
 	for _, t := range rows {
-		p.Linef("%s %11.1f records/s %8v/s  %s",
-			r.Time.Format(time.TimeOnly), t.Records, inventory.Size(t.Bytes), t.Topic)
+		records, bytes := "-", "-"
+		if t.Records != nil {
+			records = fmt.Sprintf("%.1f", *t.Records)
+		}
+		if t.Bytes != nil {
+			bytes = inventory.Size(*t.Bytes).String() + "/s"
+		}
+		p.Linef("%s %11s records/s %10s  %s", r.Time.Format(time.TimeOnly), records, bytes, t.Topic)
 	}
 }

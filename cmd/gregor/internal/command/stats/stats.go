@@ -35,7 +35,7 @@ func Command(streams terminal.Streams) *cobra.Command {
 	c.RunE = s.Run(s.totals)
 	c.AddCommand(&cobra.Command{
 		Use:               "topics [TOPIC...]",
-		Short:             "Show the records and size of topics, the largest first",
+		Short:             "Show the offsets and size of topics, the largest first",
 		Example:           "  gregor cluster stats topics",
 		Args:              usage.Args,
 		ValidArgsFunction: s.Connection.CompleteTopics,
@@ -91,7 +91,7 @@ func (s *stats) totals(ctx context.Context, _ []string) error {
 	}
 	ctx, cancel := s.BestEffort(ctx)
 	defer cancel()
-	if groups, err := s.Admin.ListGroups(ctx); err != nil {
+	if groups, err := inventory.ListGroups(ctx, s.Admin); err != nil {
 		s.Warnf("the number of groups is unknown: %v", s.Connection.Explain(err))
 	} else {
 		t.Groups = new(len(groups))
@@ -100,7 +100,7 @@ func (s *stats) totals(ctx context.Context, _ []string) error {
 }
 
 func (t totals) show(p *terminal.Page) {
-	p.Row("CLUSTER", "TOPICS", "PARTITIONS", "RECORDS", "SIZE", "GROUPS")
+	p.Row("CLUSTER", "TOPICS", "PARTITIONS", "OFFSETS", "SIZE", "GROUPS")
 	p.Row(t.ClusterID, t.Topics, t.Partitions, t.Records, t.Bytes, t.Groups)
 	p.Linef("")
 	p.Row("BROKER", "ADDRESS", "RACK", "LEADERS")
@@ -129,7 +129,7 @@ func (s *stats) offsets(ctx context.Context, names []string) error {
 		partitions = append(partitions, t.Partitions...)
 	}
 	return s.Print(partitions, func(page *terminal.Page) {
-		page.Row("TOPIC", "PARTITION", "START", "END", "RECORDS", "SIZE")
+		page.Row("TOPIC", "PARTITION", "START", "END", "OFFSETS", "SIZE")
 		for _, p := range partitions {
 			page.Row(p.Topic, p.Partition, p.Start, p.End, p.Records, p.Bytes)
 		}

@@ -14,6 +14,7 @@ import (
 	"gregor/cmd/gregor/internal/term/usage"
 	changes "gregor/internal/admin"
 	"gregor/internal/admin/consequence"
+	"gregor/internal/protocol"
 )
 
 type trimming struct {
@@ -86,7 +87,15 @@ func (o *trimming) plan(ctx context.Context, topic, token string) (changes.TrimP
 		return changes.TrimPlan{}, err
 	}
 	ctx = context.WithoutCancel(ctx) // each request has its own limit, and the plan can do without the settings
-	return changes.PlanTrim(ctx, o.Transport(), changes.Trim{Partitions: partitions, Before: o.before, Token: token})
+	trim := changes.Trim{Partitions: partitions, Before: o.before, Token: token, Count: o.countRecords}
+	return changes.PlanTrim(ctx, o.Transport(), trim)
+}
+
+func (o *trimming) countRecords(ctx context.Context, q protocol.CountQuery) (counts map[int32]int64, err error) {
+	ctx, cancel := o.BestEffort(ctx)
+	defer cancel()
+	_, err = question.Ask(ctx, o.Session, protocol.CountRecords, q, &counts)
+	return counts, err
 }
 
 func describeTrim(topic string, plan changes.TrimPlan) admin.Change {
@@ -94,7 +103,7 @@ func describeTrim(topic string, plan changes.TrimPlan) admin.Change {
 	for _, c := range plan.Cuts {
 		cuts = append(cuts, cut{topic, c.Partition, c.OldStart, c.NewStart, c.End})
 	}
-	subject := fmt.Sprintf("%s of topic %q", terminal.Count(plan.Records, "record"), topic)
+	subject := fmt.Sprintf("%s%s of topic %q", plan.Qualifier(), terminal.Count(plan.Records, "record"), topic)
 	return admin.Change{
 		Plan: cuts,
 		Show: func(p *terminal.Page) {

@@ -1,0 +1,73 @@
+package command_test
+
+import (
+	"strings"
+	"testing"
+
+	"github.com/twmb/franz-go/pkg/kadm"
+	"github.com/twmb/franz-go/pkg/kgo"
+
+	"gregor/broker"
+	"gregor/cmd/gregor/internal/client/inventory"
+	"gregor/cmd/gregor/internal/clitest"
+	"gregor/cmd/gregor/internal/clitest/embedtest"
+	"gregor/cmd/gregor/internal/command/group"
+	"gregor/cmd/gregor/internal/command/queue"
+	"gregor/cmd/gregor/internal/command/stats"
+	"gregor/cmd/gregor/internal/command/topic"
+	"gregor/internal/testkit/waittest"
+)
+
+func TestMarkersAreNeitherLagNorRecords(t *testing.T) {
+	t.Parallel()
+	b := embedtest.StartBroker(t)
+	b.CreateTopic("t", 1)
+	client := b.Client(kgo.TransactionalID("id"))
+	for _, commit := range []kgo.TransactionEndTry{kgo.TryAbort, kgo.TryCommit, kgo.TryCommit} {
+		clitest.Check(t, client.BeginTransaction())
+		clitest.Check(t, client.ProduceSync(t.Context(), &kgo.Record{Topic: "t"}).FirstErr())
+		clitest.Check(t, client.EndTransaction(t.Context(), commit))
+	}
+	waittest.For(t, func() bool {
+		ends, err := b.Admin.ListCommittedOffsets(t.Context(), "t")
+		return err == nil && ends["t"][0].Offset == 6
+	})
+	var afterTheLastRecord kadm.Offsets
+	afterTheLastRecord.AddOffset("t", 0, 5, -1)
+	clitest.Check(t, b.Admin.CommitAllOffsets(t.Context(), "reader", afterTheLastRecord))
+
+	for _, args := range []string{"list", "describe reader"} {
+		got := strings.Join(strings.Fields(b.Command(group.Command).Output(strings.Fields(args+" --format json")...)), "")
+		if !strings.Contains(got, `"lag":0`) || strings.Contains(got, `"lag":1`) {
+			t.Errorf("group %s: got %s, want no lag", args, got)
+		}
+	}
+	stdout, stderr, err := b.Command(topic.Command).Run("trim", "t", "--before", "end", "--yes")
+	if err != nil || !strings.Contains(stdout+stderr, "Deleted 2 records") {
+		t.Errorf("got %q, %q, %v", stdout, stderr, err)
+	}
+}
+
+func TestAnOfflineCoordinatorIsNotTakenForOneWithoutGroups(t *testing.T) {
+	t.Parallel()
+	c := embedtest.StartCluster(t, func(_ int, config *broker.Config) {
+		config.Settings["offsets.topic.num.partitions"] = "3"
+		config.Settings["offsets.topic.replication.factor"] = "1"
+	})
+	client, err := kgo.NewClient(kgo.SeedBrokers(c.Addrs[0]))
+	clitest.Check(t, err)
+	defer client.Close()
+	admin := kadm.NewClient(client)
+	waittest.For(t, func() bool { return admin.FindGroupCoordinators(t.Context(), "any").Ok() })
+	c.Stop(3)
+	waittest.For(t, func() bool { return inventory.CheckCoordinators(t.Context(), admin, inventory.GroupLog) != nil })
+
+	stdout, stderr, err := clitest.Command{T: t, Build: stats.Command, Flags: []string{"-b", c.Addrs[0]}}.Run("--format", "json")
+	if err != nil || !strings.Contains(stderr, "the number of groups is unknown") {
+		t.Errorf("cluster stats: got %q, %q, %v", stdout, stderr, err)
+	}
+	stdout, stderr, err = clitest.Command{T: t, Build: queue.Command, Flags: []string{"-b", c.Addrs[0]}}.Run("list")
+	if err != nil || !strings.Contains(stderr, "some queues may be missing") {
+		t.Errorf("queue list: got %q, %q, %v", stdout, stderr, err)
+	}
+}
