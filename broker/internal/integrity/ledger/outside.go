@@ -155,8 +155,8 @@ func (l *Ledger) giveUp(ctx context.Context, w outsideWrite, t *controller.Topic
 		}
 	}
 	copyDir := filepath.Join(filepath.Dir(records.Dir()), setaside.Name(id, l.run+ranAlone))
-	_, err := setaside.Copy(l.config.FS, records, w.dir.TopicID(), w.from, math.MaxInt64, copyDir, ranAlone)
-	if err != nil {
+	stray := setaside.Stray{Dir: copyDir, Reason: ranAlone, TopicID: w.dir.TopicID()}
+	if _, err := setaside.Copy(l.config.FS, records, w.from, math.MaxInt64, stray); err != nil {
 		// A rename needs no disk space.
 		l.config.Logger.Warn("cannot copy records, so their whole log is set aside", "partition", id.String(), "error", err)
 		return errors.Join(l.config.FS.RemoveAll(copyDir), l.setAside(w.dir, verdict{setAside: ranAlone}))

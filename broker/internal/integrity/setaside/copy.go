@@ -26,19 +26,28 @@ func Name(id logdir.TopicPartition, key string) string {
 	return id.Topic[:min(len(id.Topic), maxNameLength-len(tail))] + tail
 }
 
+// Stray is a directory for copied records.
+type Stray struct {
+	Dir, Reason string
+	TopicID     [16]byte // has the directory deleted with its topic
+}
+
+func (s Stray) create(fsys vfs.FS) error {
+	return errors.Join(fsys.MkdirAll(s.Dir), Mark(fsys, s.Dir, s.Reason), logdir.WriteTopicID(fsys, s.Dir, s.TopicID),
+		fsys.SyncDir(filepath.Dir(s.Dir)))
+}
+
 // Copy durably adds the local batches that begin below to and end at from or later to a marked directory, as segments.
-// It reports whether there were any. The directory gets the topic's id, so that it is deleted with the topic.
-func Copy(fsys vfs.FS, l *log.Log, topicID [16]byte, from, to int64, dir, reason string) (copied bool, err error) {
+// It reports whether there were any.
+func Copy(fsys vfs.FS, l *log.Log, from, to int64, into Stray) (copied bool, err error) {
 	err = eachSegment(l, from, to, func(base int64, batches *io.SectionReader) error {
 		if !copied {
-			err := errors.Join(fsys.MkdirAll(dir), Mark(fsys, dir, reason), logdir.WriteTopicID(fsys, dir, topicID),
-				fsys.SyncDir(filepath.Dir(dir)))
-			if err != nil {
+			if err := into.create(fsys); err != nil {
 				return err
 			}
 		}
 		copied = true
-		return writeFile(fsys, filepath.Join(dir, fmt.Sprintf("%020d.log", base)), batches)
+		return writeFile(fsys, filepath.Join(into.Dir, fmt.Sprintf("%020d.log", base)), batches)
 	})
 	return copied, err
 }
