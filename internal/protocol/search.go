@@ -6,8 +6,8 @@ import (
 	"time"
 )
 
-// These questions ask any broker for one step of a search. A broker that would ignore a filter does not know the second,
-// and one that would ignore a range does not know the third.
+// These questions ask any broker for one step of a search. A broker that would ignore a filter does not know the
+// second, and one that would ignore a range does not know the third.
 const (
 	Search         Question[SearchQuery, Found] = "records.search"
 	SearchFiltered Question[SearchQuery, Found] = "records.search.filtered"

@@ -28,7 +28,7 @@ func (s *Schema) Decode(_ []int, payload []byte, maxSize int) ([]byte, error) {
 	return d.out, d.err
 }
 
-// EachTime calls visit with each date, time and timestamp of a payload that Decode accepts. Decode shows those as numbers.
+// EachTime calls visit with each date, time and timestamp of a payload that Decode accepts.
 func (s *Schema) EachTime(payload []byte, maxSize int, visit func(field string, count int64, text string)) {
 	d := decoder{in: payload, maxSize: maxSize, onTime: visit}
 	d.value(s.root, 0)

@@ -31,7 +31,7 @@ type Config struct {
 // Source reads the groups that this broker coordinates. It is safe for concurrent use.
 type Source struct {
 	config Config
-	// meter measures the lag that is shown. Verdicts use stableMeter, because a consumer cannot be blamed for what an open
+	// meter measures the lag that is shown. Verdicts use stableMeter, because no consumer is to blame for what an open
 	// transaction holds back.
 	meter, stableMeter *lag.Meter
 	lastSample         atomic.Pointer[sample]

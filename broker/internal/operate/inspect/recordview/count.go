@@ -41,7 +41,7 @@ func Count(ctx context.Context, c relay.Caller, q protocol.CountQuery) (map[int3
 	return counts, err
 }
 
-// TopicCount is the number of records in a topic. Unless Counted is set, it is that of its offsets, and there may be fewer.
+// TopicCount is the number of records in a topic. Unless Counted is set, it is the number of its offsets.
 type TopicCount struct {
 	Records int64
 	Counted bool

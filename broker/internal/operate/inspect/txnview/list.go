@@ -49,8 +49,8 @@ func listOpen(ctx context.Context, c relay.Caller) (r Report, complete bool, err
 	return r, s.complete(all) && len(s.silent) == 0 && s.offline == 0, nil
 }
 
-// List returns one page of the open transactions, by default the oldest first. The search looks at the transactional id,
-// the producer id, the status, the client and the topics.
+// List returns one page of the open transactions, by default the oldest first. The search looks at the
+// transactional id, the producer id, the status, the client and the topics.
 func List(ctx context.Context, c relay.Caller, q listing.Query) (Listed, error) {
 	var complete bool
 	r, err := withRefusals(ctx, c, refusalview.Scope{Transactions: true}, func() (r Report, err error) {

@@ -23,7 +23,7 @@ type sample struct {
 	topics []inventory.Topic
 }
 
-// rate is how fast end offsets and logs grew between two samples. A figure is nil if a partition's part in it is unknown.
+// rate is how fast end offsets and logs grew between two samples. A figure is nil if a part of it is unknown.
 type rate struct {
 	Records *float64 `json:"records_per_second"`
 	Bytes   *float64 `json:"bytes_per_second"`
