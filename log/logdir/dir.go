@@ -54,9 +54,9 @@ type Dir struct {
 	grown     growth
 	ceilings  ceilings
 	removal   removalQueue
-	futures   []futureDir             // found by OpenSet
-	strays    []string                // likewise
-	vanished  map[TopicPartition]bool // likewise; see findVanished
+	futures   []futureDir // found by OpenSet
+	strays    strayList
+	vanished  map[TopicPartition]bool // found by OpenSet; see findVanished
 	stop      chan struct{}
 	running   sync.WaitGroup // the background goroutines
 
@@ -291,7 +291,7 @@ func (d *Dir) list() ([]TopicPartition, error) {
 		case future:
 			d.futures = append(d.futures, futureDir{tp, path})
 		case stray:
-			d.strays = append(d.strays, path)
+			d.strays.add(path)
 			d.opts.Logger.Warn("directory is left alone: its log was set aside; gregor repair prints or deletes it", "dir", path)
 		case oldQuorum:
 			d.opts.Logger.Warn("directory is left alone: it has metadata that this node no longer uses; "+

@@ -71,18 +71,11 @@ func (s *Set) SetAside(tp TopicPartition) (path string, err error) {
 	if err := d.retire(tp, path); err != nil {
 		return "", err
 	}
+	d.strays.add(path)
 	defer d.commitLog.Partition(tp.String()).SetDeleting(false) // it keeps its records until the name is used again
 	d.commitLog.Partition(tp.String()).RequestErasure()
 	d.Touch()
 	return path, d.opts.FS.SyncDir(d.Path())
-}
-
-// Strays returns the paths of the logs that had been set aside when their log directories were opened.
-func (s *Set) Strays() (paths []string) {
-	for _, d := range s.live() {
-		paths = append(paths, d.strays...)
-	}
-	return paths
 }
 
 // SetAside is like [Set.SetAside] for a log directory that is locked and not open. The caller syncs that directory.

@@ -277,6 +277,7 @@ func (s *Set) resume() {
 			logger := s.opts.Logger.With("dir", f.dir)
 			if p == nil && s.Offline() == nil { // the partition may start empty, and the next start would delete the copy
 				path, err := Found{TopicPartition: f.id, Path: f.dir}.SetAside(d.opts.FS)
+				d.strays.add(path)
 				logger.Warn("copy of a partition is set aside, because the partition itself is gone; read it with gregor data log "+
 					"dump --records", "to", path, "error", errors.Join(err, d.opts.FS.SyncDir(d.Path())))
 				continue

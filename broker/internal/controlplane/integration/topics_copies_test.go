@@ -28,15 +28,16 @@ func exists(path string) bool {
 func TestDeletingATopicDeletesItsCopiesOnEveryNode(t *testing.T) {
 	brokertest.Run(t, func(t testing.TB) {
 		q := start(t)
-		controller := q.Controller().NodeID()
-		absent := (controller + 1) % 3
-		q.CreateTopic("copied", []int32{controller}) // the other nodes have only copies
+		q.CreateTopic("copied", []int32{0}) // the other nodes have only copies
 		id := q.Controller().Partition("copied", 0).Topic.ID
+		q.StopAll()
 		var own, others []string
 		for _, dir := range q.Dirs {
 			own = append(own, setCopyAside(t, dir, "own", id))
 			others = append(others, setCopyAside(t, dir, "earlier", [16]byte{7}), setCopyAside(t, dir, "unknown", [16]byte{}))
 		}
+		q.StartAll()
+		absent := (q.Controller().NodeID() + 1) % 3
 		q.Brokers[absent].Stop()
 		deleteTopics(t, q, "copied")
 		awaitFreeName(t, q, "copied")

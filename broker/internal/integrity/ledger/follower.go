@@ -121,6 +121,7 @@ func (l *Ledger) copyAside(p *replica.Partition, reason string, from, to int64) 
 	l.copying.Lock()
 	defer l.copying.Unlock()
 	dir := filepath.Join(filepath.Dir(p.Log.Dir()), setaside.Name(p.ID(), fmt.Sprint(l.run, p.Topic.ID, reason)))
+	l.dirs.NoteStray(dir)
 	copied, err := setaside.Copy(l.config.FS, p.Log, from, to, setaside.Stray{Dir: dir, Reason: reason, TopicID: p.Topic.ID})
 	if err != nil {
 		return fmt.Errorf("setting records aside, because %s: %w; correct that, or stop this broker and move %s out of "+

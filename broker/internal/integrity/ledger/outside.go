@@ -155,6 +155,7 @@ func (l *Ledger) giveUp(ctx context.Context, w outsideWrite, t *controller.Topic
 		}
 	}
 	copyDir := filepath.Join(filepath.Dir(records.Dir()), setaside.Name(id, l.run+ranAlone))
+	l.dirs.NoteStray(copyDir)
 	stray := setaside.Stray{Dir: copyDir, Reason: ranAlone, TopicID: w.dir.TopicID()}
 	if _, err := setaside.Copy(l.config.FS, records, w.from, math.MaxInt64, stray); err != nil {
 		// A rename needs no disk space.

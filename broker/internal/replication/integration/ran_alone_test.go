@@ -115,6 +115,22 @@ func TestReplicaThatRanAlone(t *testing.T) {
 	}
 }
 
+func TestCopiedRecordsAreDeletedWithTheirTopic(t *testing.T) {
+	brokertest.Run(t, func(t testing.TB) {
+		c := startToRunAlone(t, true)
+		c.Brokers[0].Stop()
+		runAlone(c, 0, "stray")
+		produceValue(t, c.WaitForISR("t", 0, 1, 2), "t", 0, "second")
+		c.Start(0)
+		stray := strayOf(t, c.Dirs[0], "t-0")
+		c.Controller().DeleteTopic("t")
+		waittest.For(t, func() bool {
+			_, err := os.Stat(stray)
+			return os.IsNotExist(err) && !strings.Contains(healthReport(c.Brokers[0]), "records_set_aside")
+		})
+	})
+}
+
 func TestLastReplicaInSyncRanAlone(t *testing.T) {
 	brokertest.Run(t, func(t testing.TB) {
 		c := startToRunAlone(t, true)
