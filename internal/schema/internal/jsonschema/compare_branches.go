@@ -28,16 +28,33 @@ func (c *comparison) keepsBranches(r, w *node) *problem {
 		})
 	})
 	return every(lost, func(branch *node) *problem {
-		successors := changed
-		if branch.rules != nil && len(branch.properties) > 0 {
-			successors = c.sharingProperties(branch, changed)
-		}
-		if len(read) >= len(written) && len(successors) > 0 {
+		succeeds := func(now *node) bool { return c.isNextVersion(now, branch, written) }
+		if len(read) >= len(written) && slices.ContainsFunc(changed, succeeds) {
 			return nil
 		}
 		return refuse(r, "the reader drops an alternative, and does not accept every object that the writer allows at %s; "+
 			"keep each alternative of oneOf and anyOf", cmp.Or(branch.at, "this place"))
 	})
+}
+
+// isNextVersion reports whether the reader's alternative now is an edit of the writer's alternative before, and not
+// another kind of object in its place. The properties that all of the writer's alternatives have say nothing about that.
+func (c *comparison) isNextVersion(now, before *node, written []*node) bool {
+	if now.rules == nil || before.rules == nil {
+		return true
+	}
+	isOwn := func(name string) bool {
+		return slices.ContainsFunc(written, func(other *node) bool { return other.rules == nil || !has(other.properties, name) })
+	}
+	own := slices.DeleteFunc(keys(c, before.properties), func(name string) bool { return !isOwn(name) })
+	keepsOwn := slices.ContainsFunc(own, func(name string) bool { return has(now.properties, name) })
+	gains := slices.ContainsFunc(keys(c, now.properties), func(name string) bool { return !has(before.properties, name) })
+	if keepsOwn || len(own) == 0 || !gains {
+		return true
+	}
+	// A property with a constant, or a required one, may still set it apart from the other alternatives.
+	return slices.ContainsFunc(written, func(other *node) bool { return c.covers(now, other, objects) != nil }) &&
+		c.covers(now, before, objects) == nil
 }
 
 func (c *comparison) coversStrictly(r, w *node) bool {
