@@ -127,6 +127,9 @@ func (f produceForm) record(r *web.Request) (record recordview.NewRecord, err er
 			continue
 		}
 		h, err := headertext.Parse(line)
+		if err == nil {
+			err = headertext.CheckSeparator(line)
+		}
 		if err != nil {
 			return record, web.BadRequest("the header %.100q %v", line, err)
 		}
