@@ -43,17 +43,20 @@ func RetentionConsequences(e protocol.RetentionEffect) (found []consequence.Cons
 	if e.Scheduled {
 		when = "now or at the next run of gregor.retention.schedule"
 	}
+	upTo, all := "", Count(e.Records, "record")
+	if e.AtMost {
+		upTo, all = "up to ", "at most "+all
+	}
 	switch {
 	case e.Examined == 0:
 	case e.Deleted > 0:
-		add("this deletes %s of %s (%s) %s", humanize.Comma(e.Deleted), Count(e.Records, "record"),
-			humanize.IBytes(uint64(e.Bytes)), when)
+		add("this deletes %s%s of %s (%s) %s", upTo, humanize.Comma(e.Deleted), all, humanize.IBytes(uint64(e.Bytes)), when)
 	default:
-		add("this deletes 0 of %s now", Count(e.Records, "record"))
+		add("this deletes 0 of %s now", all)
 	}
 	if e.Older > 0 {
 		add("retention still keeps %s beyond that age, because it deletes only whole segments that nothing holds "+
-			"back; to delete such records now, trim the topic", Count(e.Older, "record"))
+			"back; to delete such records now, trim the topic", upTo+Count(e.Older, "record"))
 	}
 	if missing := e.Partitions - e.Examined; missing > 0 {
 		add("what this deletes is not known for %s that are tiered or whose leader did not answer",

@@ -31,6 +31,8 @@ type RetentionEffect struct {
 	Bytes      int64 `json:"deleted_bytes"` // on the leaders
 	// Older counts the records that are beyond the new retention.ms and stay. It is 0 for new defaults.
 	Older int64 `json:"older"`
+	// AtMost means that the figures count offsets, of which markers, aborted records and gaps take some.
+	AtMost bool `json:"at_most"`
 	// Scheduled means that a topic waits for gregor.retention.schedule.
 	Scheduled bool `json:"scheduled"`
 }

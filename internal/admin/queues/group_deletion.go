@@ -19,13 +19,13 @@ func GroupDeletionWarnings(ctx context.Context, c admin.Cluster, all []protocol.
 	return warnings
 }
 
-// afterGroupDeletion leaves out what the user may not read.
+// afterGroupDeletion leaves out what the user may not read. Its figures count offsets, of which markers take some.
 func afterGroupDeletion(ctx context.Context, c admin.Cluster, q protocol.Queue) string {
 	settings, _ := ReadGroup(ctx, c, q.Group)
 	isMeasured := q.Waiting != nil && q.Running != nil
 	switch start := settings[startKey].Value; {
 	case start == "latest" && isMeasured:
-		return "skips " + admin.Count(*q.Waiting+*q.Running, "waiting job")
+		return "skips up to " + admin.Count(*q.Waiting+*q.Running, "waiting job")
 	case start != "earliest":
 		return "runs finished jobs again or skips waiting ones, depending on " + startKey
 	}
@@ -40,5 +40,5 @@ func afterGroupDeletion(ctx context.Context, c admin.Cluster, q protocol.Queue) 
 	for _, p := range partitions {
 		finished += p.Skips.Count(p.Start, p.End)
 	}
-	return "runs " + admin.Count(max(finished, 0), "finished job") + " again"
+	return "runs up to " + admin.Count(max(finished, 0), "finished job") + " again"
 }

@@ -32,7 +32,7 @@ func TestLowerRetentionDeletesWhatItsPreviewSays(t *testing.T) {
 	lower := []string{"action", "set", "name", "retention.ms", "value", "1d"}
 
 	f.Form("/brokers/default/settings", "action", "set", "name", "log.retention.ms", "value", "1d").
-		Want(200, "This deletes 3 of 12 records")
+		Want(200, "This deletes up to 3 of at most 12 records")
 	f.Form("/topics/held/settings", lower...).Want(200, "This deletes 0 of 4 records now.", "still keeps 3 records")
 
 	whole := f.Form("/topics/whole/settings", lower...).Want(200, "This deletes 0 of 4 records now.", "still keeps 3 records")
@@ -75,9 +75,9 @@ func TestGroupsOfAQueueSayWhatTheirDeletionDoes(t *testing.T) {
 	f.write("jobs", 0, 5)
 	reset := `{"offset":3,"topics":["jobs"],"share":true}`
 	waittest.Until(t, func() error { return waittest.Equal(f.reset("w", reset).Status, 200) })
-	f.Get("/groups/w/delete").Want(200, "belongs to queue &#34;jobs&#34;", "skips 2 waiting jobs")
+	f.Get("/groups/w/delete").Want(200, "belongs to queue &#34;jobs&#34;", "skips up to 2 waiting jobs")
 	f.Do("PATCH", "/api/v1/groups/w/settings", `{"settings":{"share.auto.offset.reset":"earliest"}}`).Want(200)
-	f.Get("/groups/w/delete").Want(200, "runs 3 finished jobs again")
+	f.Get("/groups/w/delete").Want(200, "runs up to 3 finished jobs again")
 
 	const replays = "/groups/gregor-replay:jobs:w"
 	writeDeadLetter(f.Client, "w", 1, "a")

@@ -39,7 +39,7 @@ func TestPreviewsOfCommandsHaveRealNumbers(t *testing.T) {
 	b.Command(queue.Command).Output("create", "jobs", "-gworkers")
 	b.Produce(&kgo.Record{Topic: "jobs", Value: []byte("job")})
 	groups.Output("reset", "workers", "--share", "--topic=jobs", "--to=end")
-	wantWarning(t, groups, `queue "jobs". Without it, the next worker runs 1 finished job again`, "delete", "workers", "--dry-run")
+	wantWarning(t, groups, `queue "jobs". Without it, the next worker runs up to 1 finished job again`, "delete", "workers", "--dry-run")
 	commitStart(t, b, "dlq.jobs", "gregor-replay:jobs:workers")
 	groups.Fails("gregor queue delete", "delete", "gregor-replay:jobs:workers")
 }

@@ -59,10 +59,10 @@ func (r Resource) judgeRetention(
 	}
 	text := "a disk is full, but " + limits + " frees nothing in this topic"
 	switch {
-	case r.kind != kmsg.ConfigResourceTypeTopic:
-		text = "a disk is full, and " + limits + " frees only whole segments. If writes do not resume: " + full.Fix
-	case !strings.Contains(policy, "delete"):
+	case r.kind == kmsg.ConfigResourceTypeTopic && !strings.Contains(policy, "delete"):
 		text += ", because its cleanup.policy lacks delete; " + advice.Untrimmable.Steps()
+	case r.kind != kmsg.ConfigResourceTypeTopic, isLowered && effect.Examined == 0:
+		text = "a disk is full, and " + limits + " frees only whole segments. If writes do not resume: " + full.Fix
 	case effect.Examined > 0 && effect.Examined == effect.Partitions && effect.Bytes == 0:
 		text += " now, because no whole segment is beyond the limit; " + advice.OneSegment.Steps()
 	default:
