@@ -15,7 +15,7 @@ import (
 const maxLength = 64
 
 // term matches a number with its unit. A value is a sum of terms, such as 1h30m.
-var term = sync.OnceValue(func() *regexp.Regexp { return regexp.MustCompile(`(\d+(?:\.\d+)?) *([a-zA-Z]+) *`) })
+var term = sync.OnceValue(func() *regexp.Regexp { return regexp.MustCompile(`(\d*\.?\d+) *([a-zA-Z]+) *`) })
 
 // Convert returns the value of a setting or a quota as a number in the unit of its key: 604800000 for retention.ms=7d,
 // and 1048576 for producer_byte_rate=1MiB/s. If the key or the value has no unit, it returns the value as it is.

@@ -1,12 +1,22 @@
 package units
 
 import (
+	"fmt"
 	"strings"
 	"time"
 )
 
 // MomentForms gives examples of what ParseMoment reads, for help texts and errors.
 const MomentForms = "an age (10m, '2 days ago') or a time (14:05, 2026-01-31T08:00)"
+
+// CheckRange refuses an end that is not after its start. Either may be zero.
+func CheckRange(start, end time.Time) error {
+	if start.IsZero() || end.IsZero() || end.After(start) {
+		return nil
+	}
+	return fmt.Errorf("the end time %s is not after the start time %s; correct them, and give the date of a time that "+
+		"has yet to come", end.UTC().Format(time.RFC3339), start.UTC().Format(time.RFC3339))
+}
 
 // ParseMoment reads an age, which counts back from now, a date with or without a time of day, or a time of day alone,
 // which means the last time that the clock showed it. A time without a zone is in the zone of now.

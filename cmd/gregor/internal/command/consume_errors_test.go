@@ -58,3 +58,8 @@ func TestConsumeFailsIfTheTopicIsCreatedAgain(t *testing.T) {
 		t.Errorf("got %v", err)
 	}
 }
+
+func TestConsumeRefusesAnEndBeforeItsStart(t *testing.T) {
+	b := embedtest.StartBroker(t)
+	b.Command(consume.Command).Fails("is not after the start time", "orders", "--from", "5m", "--to", "10 minutes ago")
+}

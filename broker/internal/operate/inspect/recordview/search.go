@@ -14,6 +14,7 @@ import (
 	"gregor/broker/internal/core/prose"
 	"gregor/broker/internal/core/relay"
 	"gregor/internal/keyhash"
+	"gregor/internal/limits/units"
 	"gregor/internal/protocol"
 )
 
@@ -143,11 +144,10 @@ func (in *stepRequest) setRange(q protocol.SearchQuery, l layout) error {
 	if q.FromOffset != nil {
 		in.Floor = *q.FromOffset
 	}
-	switch {
-	case !q.Until.IsZero() && !q.Until.After(q.Since):
-		return kafkaerr.New(kerr.InvalidRequest, "the end time %s is not after the start time %s; swap or correct them",
-			q.Until.UTC().Format(time.RFC3339), q.Since.UTC().Format(time.RFC3339))
-	case q.FromOffset != nil && q.Partition == nil && len(l.Leaders) > 1:
+	if err := units.CheckRange(q.Since, q.Until); err != nil {
+		return kafkaerr.New(kerr.InvalidRequest, "%v", err)
+	}
+	if q.FromOffset != nil && q.Partition == nil && len(l.Leaders) > 1 {
 		return l.needsPartition(*q.FromOffset)
 	}
 	return nil

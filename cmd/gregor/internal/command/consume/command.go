@@ -21,6 +21,7 @@ import (
 	"gregor/cmd/gregor/internal/term/terminal"
 	"gregor/cmd/gregor/internal/term/usage"
 	changes "gregor/internal/admin"
+	"gregor/internal/limits/units"
 	"gregor/internal/problem/advice"
 	"gregor/internal/sockerr"
 )
@@ -143,6 +144,9 @@ func (o *options) readTopics(c *cobra.Command, args []string) error {
 }
 
 func (o *options) checkFlags(f *pflag.FlagSet) error {
+	if err := units.CheckRange(o.selection.From.Time(), o.selection.To.Time()); err != nil {
+		return err
+	}
 	switch {
 	case f.Changed("kcat-json"):
 		return errors.New(`use --format json in place of -J; it has "value" and "timestamp" for kcat's "payload" and "ts"`)
