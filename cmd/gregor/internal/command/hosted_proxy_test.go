@@ -37,18 +37,24 @@ type hostedProxy struct {
 	how      denial
 	denied   []kmsg.Key
 	hasLost  atomic.Bool
+	// instead, if it is set, runs in place of the request whose response is lost.
+	instead func()
 }
 
 // startHosted returns the address of a new proxy.
 func startHosted(t *testing.T, broker string, how denial, denied ...kmsg.Key) string {
-	p := &hostedProxy{t: t, listener: clitest.Listen(t), broker: broker, how: how, denied: denied}
+	return (&hostedProxy{t: t, broker: broker, how: how, denied: denied}).start()
+}
+
+func (p *hostedProxy) start() string {
+	p.listener = clitest.Listen(p.t)
 	var running sync.WaitGroup
 	running.Go(func() {
 		for conn, err := p.listener.Accept(); err == nil; conn, err = p.listener.Accept() {
 			running.Go(func() { p.serve(conn) })
 		}
 	})
-	t.Cleanup(func() {
+	p.t.Cleanup(func() {
 		p.listener.Close()
 		running.Wait()
 	})
@@ -72,14 +78,19 @@ func (p *hostedProxy) serve(client net.Conn) {
 			io.Copy(io.Discard, client)
 			return
 		}
+		// In the requests that can be validated first, that switch comes last, before the empty tagged fields.
+		validates := (key == kmsg.CreateTopics || key == kmsg.CreatePartitions) && request[len(request)-2] == 1
+		isLost := p.how == loses && slices.Contains(p.denied, key) && !validates && !p.hasLost.Swap(true)
+		if isLost && p.instead != nil {
+			p.instead()
+			return
+		}
 		sendFrame(server, request)
 		frame := nextFrame(server)
 		if frame == nil {
 			return
 		}
-		// In the requests that can be validated first, that switch comes last, before the empty tagged fields.
-		validates := (key == kmsg.CreateTopics || key == kmsg.CreatePartitions) && request[len(request)-2] == 1
-		if p.how == loses && slices.Contains(p.denied, key) && !validates && !p.hasLost.Swap(true) {
+		if isLost {
 			return
 		}
 		response, headerSize := key.Response(), 4

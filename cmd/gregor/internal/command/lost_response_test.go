@@ -46,6 +46,17 @@ func TestChangeWhoseResponseIsLostSucceeds(t *testing.T) {
 	wantPartitions(0)
 }
 
+func TestAnotherClientsChangeIsNotTakenForTheLostOne(t *testing.T) {
+	b := embedtest.StartBroker(t)
+	overtaken := func(key kmsg.Key, args ...string) clitest.Command {
+		p := &hostedProxy{t: t, broker: b.Addr(), how: loses, denied: []kmsg.Key{key}}
+		p.instead = func() { _, _, _ = b.Command(topic.Command).Run(args...) } // if it fails, the command succeeds
+		return clitest.Command{T: t, Build: topic.Command, Flags: []string{"-b", p.start()}}
+	}
+	overtaken(kmsg.CreateTopics, "create", "orders").Fails("already exists", "create", "orders", "-c", "cleanup.policy=compact")
+	overtaken(kmsg.CreatePartitions, "alter", "orders", "-p", "8").Fails("may have been made", "alter", "orders", "-p", "4")
+}
+
 func TestThrottleThatOutlastsTheTimeoutIsNoOutage(t *testing.T) {
 	b := embedtest.StartBroker(t, "quota.window.num=2")
 	b.CreateTopic("orders", 1)

@@ -15,6 +15,7 @@ import (
 	"gregor/cmd/gregor/internal/command/configs"
 	"gregor/cmd/gregor/internal/term/terminal"
 	"gregor/cmd/gregor/internal/term/usage"
+	changes "gregor/internal/admin"
 	"gregor/internal/admin/consequence"
 )
 
@@ -87,7 +88,8 @@ func (o *alteration) run(ctx context.Context, topic kadm.TopicDetail, resize boo
 				return err
 			}
 			err := resizeError(o.Admin.UpdatePartitions(ctx, newCount, name))
-			if err = o.Connection.Outcome(kmsg.CreatePartitions, err); err == nil {
+			planned := changes.NewTopic{Name: name, Partitions: int32(newCount)}
+			if err = o.Outcome(ctx, kmsg.CreatePartitions, planned, err); err == nil {
 				o.AwaitTopics(ctx, newCount, name)
 			} else if len(values) > 0 {
 				return fmt.Errorf("the settings were changed, but not the partitions: %w", err)

@@ -97,9 +97,14 @@ func (o *creation) change(plan []newTopic, names []string, settings map[string]*
 		},
 		Apply: func(ctx context.Context) error {
 			responses, err := o.Admin.CreateTopics(ctx, o.partitions, o.replicas, settings, admin.Unique(names)...)
-			for name, r := range responses {
-				r.Err = o.Connection.Outcome(kmsg.CreateTopics, r.Err)
-				responses[name] = r
+			for _, t := range plan {
+				if r, ok := responses[t.Topic]; ok {
+					planned := changes.NewTopic{
+						Name: t.Topic, Partitions: t.PartitionCount, Replicas: t.ReplicationFactor, Settings: settings,
+					}
+					r.Err = o.Outcome(ctx, kmsg.CreateTopics, planned, r.Err)
+					responses[t.Topic] = r
+				}
 			}
 			if _, err = o.accepted(responses, err); err == nil {
 				o.AwaitTopics(ctx, 1, admin.Unique(names)...)
