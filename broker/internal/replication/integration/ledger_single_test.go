@@ -87,9 +87,10 @@ func TestMetadataFromBeforeAPartition(t *testing.T) {
 			b, dir := startOnOldMetadata(t, func(b *brokertest.Broker) { change(t, b) })
 			kept := filepath.Join(dir, name)
 			if name == "t-1" {
-				kept = strayOf(t, dir, name)
+				kept = strayOf(t, dir, name) // it has the id of t, and would be deleted with it
+			} else {
+				b.DeleteTopic("t")
 			}
-			b.DeleteTopic("t")
 			wantProblem(t, b, kept)
 			if name != "t-1" && !b.Replicas().Catalog().MayLackTopics() {
 				t.Error("the coordinators would drop the state of the topic")
