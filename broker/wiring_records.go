@@ -191,6 +191,7 @@ func (b *instance) newDelivery(s *services) (*delivery.Engine, *deliverystate.St
 		Self:                self,
 		Inspector:           func() relay.Caller { return s.inspection.questions.Self() },
 		AllocateProducerIDs: b.store.Controller.AllocateProducerIDs,
+		AllBrokersHave:      s.controlPlane.topics.AllBrokersHave,
 		Jobs:                b.jobs,
 		Logger:              b.logger,
 		Now:                 b.clock.Now,
@@ -199,7 +200,7 @@ func (b *instance) newDelivery(s *services) (*delivery.Engine, *deliverystate.St
 	if b.monitor != nil {
 		c.ObserveLateness = b.monitor.LatenessObserver()
 	}
-	b.testHook.Visit(&c.Store, &c.Append)
+	b.testHook.Visit(&c.Store, &c.Append, &c.AllBrokersHave)
 	engine := delivery.New(c)
 	b.replicas.Observe(state.Observer())
 	b.replicas.Observe(engine.Observer())

@@ -51,7 +51,7 @@
 //	schema               parses and compares Avro, Protobuf and JSON schemas
 //	schema/schemaclient  decodes and encodes records with the schemas of a registry
 //	schema/schemaid      the id by which a record names its schema
-//	schema/recordjson    reads records from JSON
+//	schema/recordjson    reads records from JSON, and compares JSON values
 //	schema/headertext    a record header as a line of text, in commands and forms
 //
 // Look at these before you write a helper:

@@ -6,6 +6,8 @@ const (
 	BackupCapability = "continuous-backup"
 	// DeliveryCapability says that it delivers delayed records, and knows the archive.
 	DeliveryCapability = "delivery"
+	// DeliveryHashesCapability says that it can repeat a round of delivery that has another hash than Java's.
+	DeliveryHashesCapability = "delivery-hashes"
 	// RegistryCapability says that its schema registry is on.
 	RegistryCapability = "registry"
 	// RetentionGroupsCapability says that it honours gregor.retention.groups.

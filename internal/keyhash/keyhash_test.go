@@ -39,7 +39,7 @@ func TestWhatASampleShows(t *testing.T) {
 		"an empty topic":      {nil, 0, 6, Default, Java, Default, false, false},
 		"the same hash":       {[]Hash{Java}, 30, 6, Default, Java, Default, false, false},
 		"librdkafka":          {[]Hash{Librdkafka}, 30, 6, Default, Librdkafka, Default, false, false},
-		"few keys":            {[]Hash{Sarama}, 4, 6, Default, Sarama, Default, false, false},
+		"few keys":            {[]Hash{Sarama}, 4, 6, Default, Java, Sarama, true, false},
 		"two hashes":          {[]Hash{Java, Sarama}, 30, 6, Default, Java, Sarama, true, true},
 		"two, and one chosen": {[]Hash{Java, Sarama}, 30, 6, Sarama, Sarama, Default, false, false},
 		"a wrong choice":      {[]Hash{Java}, 30, 6, Sarama, Sarama, Java, true, true},
@@ -86,5 +86,50 @@ func TestAHashThatFitsBesideAnotherIsNotFollowed(t *testing.T) {
 	s.Add(key, Sarama.Partition(key, 6), 0, false)
 	if r := s.Route(Default); r.Hash != Java || !r.Splits(key) {
 		t.Errorf("got %+v", r)
+	}
+}
+
+func TestOneRecordDecidesOnlyForItsOwnKey(t *testing.T) {
+	for n := range 100 {
+		key, s := fmt.Append(nil, "test-", n), Sample{Partitions: 3}
+		s.Add(key, Librdkafka.Partition(key, 3), 0, false)
+		r := s.RouteByKey(Default)
+		if r.Hash != Java || s.NeedsOldest() || r.Partition(key, 3) != Librdkafka.Partition(key, 3) || r.Splits(key) {
+			t.Errorf("%s: got %+v", key, r)
+		}
+	}
+}
+
+func TestTheOldestRecordsCanKeepJavasHash(t *testing.T) {
+	for name, c := range map[string]struct {
+		oldest     Hash
+		partitions int // when the oldest were written
+		want       Hash
+		warns      bool
+	}{
+		"one producer":     {Librdkafka, 6, Librdkafka, false},
+		"two producers":    {Java, 6, Java, true},
+		"added partitions": {Librdkafka, 4, Librdkafka, true},
+	} {
+		s := Sample{Partitions: 6}
+		for n := range 400 {
+			key := fmt.Append(nil, "new-", n)
+			s.Add(key, Librdkafka.Partition(key, 6), 1, false)
+		}
+		if !s.NeedsOldest() {
+			t.Fatal("the oldest records are not asked for")
+		}
+		warns := false
+		for n := range 30 {
+			key := fmt.Append(nil, "old-", n)
+			s.AddOldest(key, c.oldest.Partition(key, c.partitions), 0, false)
+		}
+		r := s.RouteByKey(Default)
+		for n := range 30 {
+			warns = warns || r.Splits(fmt.Append(nil, "old-", n)) || r.Splits(fmt.Append(nil, "new-", n))
+		}
+		if r.Hash != c.want || warns != c.warns {
+			t.Errorf("%s: got %s, and %t for a warning", name, r.Hash, warns)
+		}
 	}
 }

@@ -3,6 +3,7 @@ package keyhash
 import (
 	"cmp"
 	"fmt"
+	"maps"
 	"slices"
 	"unicode/utf8"
 )
@@ -11,7 +12,7 @@ import (
 // written to a partition by hand.
 const minMisplaced = 8
 
-// Sample is the keys of some recent records of a topic.
+// Sample is the keys of some recent records of a topic, and of its oldest if NeedsOldest has asked for them.
 type Sample struct {
 	Partitions int  // of the topic
 	Partial    bool // some partitions could not be read
@@ -27,33 +28,77 @@ type placed struct {
 type state struct {
 	offset    int64
 	tombstone bool
+	old       bool // it is only among the oldest records
 }
 
-// Add notes a record. It ignores an empty key, which librdkafka treats like none.
+// Add notes a recent record. It ignores an empty key, which librdkafka treats like none.
 func (s *Sample) Add(key []byte, partition int32, offset int64, tombstone bool) {
+	s.add(placed{string(key), partition}, state{offset, tombstone, false})
+}
+
+// AddOldest is Add for one of the topic's oldest records.
+func (s *Sample) AddOldest(key []byte, partition int32, offset int64, tombstone bool) {
+	s.add(placed{string(key), partition}, state{offset, tombstone, true})
+}
+
+func (s *Sample) add(at placed, next state) {
 	if s.seen == nil {
 		s.seen = map[placed]state{}
 	}
-	at := placed{string(key), partition}
-	if last, ok := s.seen[at]; len(key) > 0 && (!ok || offset > last.offset) {
-		s.seen[at] = state{offset, tombstone}
+	if last, ok := s.seen[at]; at.key != "" && (!ok || next.offset > last.offset) {
+		s.seen[at] = next
 	}
 }
 
-// Hash returns the hash that alone fits the sample, or Default. Values decide first, because a tombstone that was sent
-// with the wrong hash says nothing about the topic's producers.
-func (s *Sample) Hash() Hash { return cmp.Or(s.soleFit(false), s.soleFit(true)) }
+// NeedsOldest reports whether the recent records speak for another hash than Java's. They may come from only one of the
+// topic's producers, so the oldest have to be heard too.
+func (s *Sample) NeedsOldest() bool { return cmp.Or(s.Hash(), Java) != Java }
 
-// soleFit allows for one key in ten that was placed by hand.
+// Hash returns the hash of the topic's producers, or Default if the sample does not show it. Values decide first,
+// because a tombstone that was sent with the wrong hash says nothing about those.
+func (s *Sample) Hash() Hash { return cmp.Or(s.provenHash(false), s.provenHash(true)) }
+
+// provenHash leaves Java's hash only if chance is ruled out, and if Java's has not placed keys of its own.
+func (s *Sample) provenHash(withTombstones bool) Hash {
+	best := s.soleFit(withTombstones)
+	if best == Default || best == Java {
+		return best
+	}
+	var onlyBest, onlyJava, neither int
+	for at, last := range s.seen {
+		switch fitsBest, fitsJava := s.fits(best, at), s.fits(Java, at); {
+		case last.tombstone && !withTombstones, fitsBest && fitsJava:
+		case fitsBest:
+			onlyBest++
+		case fitsJava:
+			onlyJava++
+		default:
+			neither++
+		}
+	}
+	switch {
+	case onlyBest < minMisplaced:
+		return Default
+	case onlyJava >= minMisplaced && onlyJava > 2*neither: // after partitions were added, it fits some keys by chance
+		return Java
+	}
+	return best
+}
+
+func (s *Sample) fits(h Hash, at placed) bool {
+	return h.Partition([]byte(at.key), s.Partitions) == at.partition
+}
+
+// soleFit returns the hash that alone fits the recent keys. It allows for one in ten that was placed by hand.
 func (s *Sample) soleFit(withTombstones bool) (best Hash) {
 	fits, keys := map[Hash]int{}, 0
 	for at, last := range s.seen {
-		if last.tombstone && !withTombstones {
+		if last.old || last.tombstone && !withTombstones {
 			continue
 		}
 		keys++
 		for _, h := range All() {
-			if h.Partition([]byte(at.key), s.Partitions) == at.partition {
+			if s.fits(h, at) {
 				fits[h]++
 			}
 		}
@@ -80,6 +125,7 @@ type Routing struct {
 	Fitting Hash
 
 	misplaced map[string]bool // for each key with a value, whether one is elsewhere than Hash puts it
+	followed  map[string]bool // the keys that go where Fitting has put them
 	count     int             // of the misplaced keys
 	binary    bool            // all keys with a value begin with a zero, as those with a schema do
 }
@@ -125,15 +171,44 @@ func (s *Sample) Route(chosen Hash) Routing {
 	return r
 }
 
+// RouteByKey is Route for a writer that can treat keys one by one. If the user has not chosen, and too few keys are
+// misplaced to say anything about the others, each of them stays in the partition where another hash has put it.
+func (s *Sample) RouteByKey(chosen Hash) Routing {
+	r := s.Route(chosen)
+	if chosen != Default || r.Fitting == Default || r.count >= minMisplaced {
+		return r
+	}
+	r.followed = maps.Clone(r.misplaced)
+	for at, last := range s.seen {
+		if !last.tombstone && !s.fits(r.Fitting, at) {
+			delete(r.followed, at.key)
+		}
+	}
+	return r
+}
+
+// Partition returns the partition of a key in a topic that has n of them.
+func (r *Routing) Partition(key []byte, n int) int32 {
+	if r.followed[string(key)] {
+		return r.Fitting.Partition(key, n)
+	}
+	return r.Hash.Partition(key, n)
+}
+
 // Widespread reports whether so many keys are misplaced that any key may be.
 func (r *Routing) Widespread() bool {
 	return r.count >= minMisplaced && (r.Fitting != Default || 4*r.count >= len(r.misplaced))
 }
 
+// Misses reports whether the key itself has been seen with a value in another partition than it would go to.
+func (r *Routing) Misses(key []byte) bool {
+	return r.misplaced[string(key)] && !r.followed[string(key)]
+}
+
 // Splits reports whether a record with this key may go to another partition than the key's earlier records.
 func (r *Routing) Splits(key []byte) bool {
-	if misplaced, seen := r.misplaced[string(key)]; seen {
-		return misplaced
+	if _, seen := r.misplaced[string(key)]; seen {
+		return r.Misses(key)
 	}
 	return len(key) > 0 && r.Widespread()
 }

@@ -1,5 +1,11 @@
 package protocol
 
+import (
+	"bytes"
+	"strings"
+	"unicode/utf8"
+)
+
 // Record is a copy of a stored record, in which long fields are cut.
 type Record struct {
 	Partition   int32    `json:"partition"`
@@ -33,6 +39,12 @@ func (f Field) Cut() bool { return len(f.Data) < f.Size }
 // Null reports whether the field is null, which is not the same as empty.
 func (f Field) Null() bool { return f.Data == nil }
 
+// IsBinary reports whether data is shown as hex or base64.
+func IsBinary(data []byte) bool {
+	return !utf8.Valid(data) ||
+		bytes.ContainsFunc(data, func(r rune) bool { return r < ' ' && !strings.ContainsRune("\n\r\t\x1b", r) })
+}
+
 // Header is a header of a Record.
 type Header struct {
 	Key   Field `json:"key"`
@@ -44,6 +56,8 @@ type Decoded struct {
 	JSON    Field   `json:"json"`
 	Schema  *Schema `json:"schema,omitempty"`
 	Problem string  `json:"problem,omitempty"`
+	// RecordName is that of the type of a key, in a search with EveryEncoding.
+	RecordName string `json:"record_name,omitempty"`
 	// Times are the first dates and timestamps, which JSON has as numbers.
 	Times []DecodedTime `json:"times,omitempty"`
 }

@@ -2,6 +2,7 @@ package protocol
 
 import (
 	"bytes"
+	"cmp"
 	"fmt"
 	"time"
 )
@@ -36,7 +37,7 @@ type SearchQuery struct {
 	// bytes as its key, the search goes on with the keys that are shown like them.
 	KeyAsShown bool `json:"key_as_shown,omitempty"`
 	// EveryEncoding makes KeyAsShown find the keys that any schema decodes to Key, also beside a key with those very bytes.
-	// With the schema registry on, that takes a scan.
+	// That takes a scan.
 	EveryEncoding bool `json:"every_encoding,omitempty"`
 }
 
@@ -106,6 +107,26 @@ type Found struct {
 	Partitions int   `json:"partitions"`          // of the topic
 	// NotJSON reports that this step or one before it could not look for fields in a value.
 	NotJSON bool `json:"not_json,omitempty"`
+	// Opaque is set by a step that has compared keys as they are shown.
+	Opaque OpaqueKeys `json:"opaque_keys,omitzero"`
+}
+
+// OpaqueKeys has examples of keys with a value that a search could not compare with a text.
+type OpaqueKeys struct {
+	// Undecoded says why a key that names a schema was not decoded. It may be the key that is searched for.
+	Undecoded string `json:"undecoded,omitempty"`
+	// Binary is the beginning, in hex, of a key that is not text and names no schema.
+	Binary string `json:"binary,omitempty"`
+}
+
+// Add takes the examples that o lacks.
+func (o *OpaqueKeys) Add(more OpaqueKeys) {
+	o.Undecoded, o.Binary = cmp.Or(o.Undecoded, more.Undecoded), cmp.Or(o.Binary, more.Binary)
+}
+
+// UndecodedKey returns the example of a key that could not be decoded.
+func UndecodedKey(key []byte, cause error) OpaqueKeys {
+	return OpaqueKeys{Undecoded: fmt.Sprintf("the one that begins with %.32x names a schema, but %.300v", key, cause)}
 }
 
 // Gaps names what could not be read. Its lists are never nil.

@@ -16,7 +16,25 @@ func (s *Schema) HasRecordName(name string) bool {
 		_, err := parsed.Message(name)
 		return name != "" && err == nil
 	}
+	return s.title() == name
+}
+
+// RecordName returns the full name of the Avro type or the Protobuf message of a payload, or the title of a JSON
+// schema. It is empty if there is none.
+func (s *Schema) RecordName(indexes []int) string {
+	switch parsed := s.parsed.(type) {
+	case *avro.Schema:
+		return parsed.Name()
+	case *protobuf.Schema:
+		name, _ := parsed.MessageName(indexes) // a message that does not exist has no name
+		return name
+	}
+	title, _ := s.title().(string)
+	return title
+}
+
+func (s *Schema) title() any {
 	document, _ := jsondoc.Parse(s.text) // it has been parsed before
 	members, _ := document.(map[string]any)
-	return members["title"] == name
+	return members["title"]
 }

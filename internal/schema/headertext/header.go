@@ -62,8 +62,8 @@ func cutQuotedName(text string) (name, rest string, ok bool) {
 // split cuts at the first "=" or ":", and leaves a name such as ce:id whole.
 func split(text string) (name, value string, ok bool) {
 	name, value, ok = strings.Cut(text, "=")
-	// In url:http://x?a=b and in sum:YQ==, the equals sign belongs to the value.
-	inValue := strings.Contains(name, "://") || (strings.Contains(name, ":") && value != "" && strings.Trim(value, "=") == "")
+	// In url:http://x?a=b, the equals sign belongs to the value.
+	inValue := strings.Contains(name, "://")
 	switch {
 	case strings.Contains(name, ": "):
 		name, value, ok = strings.Cut(text, ": ")

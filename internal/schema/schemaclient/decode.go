@@ -83,6 +83,20 @@ func (r *Resolver) Times(ctx context.Context, f Field, limit int) []schema.Time 
 	return found.schema.Times(payload, limit)
 }
 
+// RecordName returns the name of the type of a field that Decode accepts, or "" if it has none.
+func (r *Resolver) RecordName(ctx context.Context, f Field) string {
+	frame, ok := f.frame()
+	if !ok {
+		return ""
+	}
+	found := r.resolve(ctx, lookup{frame.ID, f.Topic, f.Part})
+	if found.err != nil {
+		return ""
+	}
+	indexes, _, _ := frame.Payload(found.schema.Type() == schema.Protobuf) // Decode has accepted it
+	return found.schema.RecordName(indexes)
+}
+
 // MessageOf returns the name of a field's Protobuf message, or "" if it has another format.
 func (r *Resolver) MessageOf(ctx context.Context, f Field) (string, error) {
 	frame, ok := f.frame()

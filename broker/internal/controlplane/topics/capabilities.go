@@ -12,7 +12,7 @@ import (
 
 // Capabilities returns those of a broker with these settings.
 func Capabilities(settings *config.Server) []string {
-	all := []string{config.DeliveryCapability, config.TieredLogsCapability}
+	all := []string{config.DeliveryCapability, config.DeliveryHashesCapability, config.TieredLogsCapability}
 	for _, key := range config.AllTopicKeys() {
 		if capability := key.OlderBrokers.Capability; capability != "" && !slices.Contains(all, capability) {
 			all = append(all, capability)
@@ -26,6 +26,12 @@ func Capabilities(settings *config.Server) []string {
 		all = append(all, config.TieredCapability, config.TieredMirrorCapability)
 	}
 	return all
+}
+
+// AllBrokersHave reports whether every broker that might lead a topic has a capability.
+func (a *Admin) AllBrokersHave(ctx context.Context, capability, topic string) (bool, error) {
+	_, found, err := a.findBrokerWithout(ctx, capability, topic)
+	return err == nil && !found, err
 }
 
 // findBrokerWithout returns a member of the cluster that lacks a capability. A member that is down is judged by its

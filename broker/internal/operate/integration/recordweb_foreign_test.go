@@ -193,3 +193,28 @@ func TestTheFormAsksBeforeItSplitsAKey(t *testing.T) {
 	f.Form("/topics/t", "record_key", "new", "record_value", "v", "record_partition", "0").Want(303)
 	f.Post(topicPath+"?timeout_ms=25000&key=other", "v").Want(200, "name the key's partition")
 }
+
+func TestLatestOnlySaysWhatATombstoneCanMiss(t *testing.T) {
+	f := startRecordPages(t, 1)
+	const path, note = "/topics/t?key=k&latest=true", "only in its own partition and encoding"
+	f.writeRaw(0, []byte("k"), []byte("v"))
+	f.Get(path).Want(200).Without(note)
+	f.writeRaw(0, []byte("k"), nil)
+	f.Get(path).Want(200, note)
+}
+
+func TestProducingKeepsJavasHashIfTheOldestKeysHaveIt(t *testing.T) {
+	f := startRecordPages(t, 3)
+	for n := range 180 {
+		key, hash := fmt.Append(nil, "user-", n), keyhash.Librdkafka
+		if n < 30 {
+			hash = keyhash.Java
+		}
+		f.writeRaw(hash.Partition(key, 3), key, key)
+	}
+	for n := range 10 {
+		key := fmt.Sprint("new-", n)
+		f.Post(topicPath+"?timeout_ms=25000&key="+key, "v").
+			Want(200, fmt.Sprint(`"partition":`, keyhash.Java.Partition([]byte(key), 3)), "warning")
+	}
+}

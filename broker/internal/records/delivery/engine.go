@@ -34,6 +34,9 @@ type Store interface {
 // Append writes a batch to a partition that this broker leads, and returns once it is committed.
 type Append func(context.Context, *replica.Partition, []byte) error
 
+// AllBrokersHave reports whether every broker that might lead a topic has a capability.
+type AllBrokersHave func(ctx context.Context, capability, topic string) (bool, error)
+
 // Config is what an Engine needs.
 type Config struct {
 	Catalog  *replica.Catalog
@@ -44,6 +47,7 @@ type Config struct {
 	Peers               cluster.Client
 	Self                func() relay.Caller
 	AllocateProducerIDs func(context.Context) (first, count int64, err error)
+	AllBrokersHave      AllBrokersHave
 	// Inspector is Self for the questions that this broker answers. It is called only after Start.
 	Inspector func() relay.Caller
 	// ObserveLateness, which may be nil, is told how long after its due time each record was committed.

@@ -1,6 +1,7 @@
 package delivery
 
 import (
+	"cmp"
 	"context"
 	"slices"
 	"time"
@@ -10,6 +11,7 @@ import (
 	"gregor/broker/internal/core/kafkaerr"
 	"gregor/broker/internal/records/delivery/timetable"
 	"gregor/broker/internal/records/produce"
+	"gregor/internal/config"
 	"gregor/internal/keyhash"
 )
 
@@ -23,6 +25,9 @@ const (
 // is closed for consumers must not hold them for ever.
 const samplePatience = 10 * time.Second
 
+// upgradeCheckInterval is how long the capabilities of the brokers are remembered, and how long reading them may take.
+const upgradeCheckInterval = 2 * time.Second
+
 // chooseHash gives a new round the hash of the target's other producers. It is stored with the round, because every leader
 // has to repeat that with the same batches.
 func (s *session) chooseHash(ctx context.Context, in *intent) error {
@@ -31,11 +36,15 @@ func (s *session) chooseHash(ctx context.Context, in *intent) error {
 	}
 	sample := produce.SampleKeys(ctx, s.engine.config.Inspector(), in.Target)
 	hash := sample.Hash()
-	if hash != keyhash.Java {
-		in.Hash = hash
+	known := hash != keyhash.Default || !sample.Partial
+	if cmp.Or(hash, keyhash.Java) != keyhash.Java {
+		known = s.checkUpgrade(ctx)
+		if s.upgraded {
+			in.Hash = hash
+		}
 	}
 	switch {
-	case hash != keyhash.Default || !sample.Partial:
+	case known:
 		s.unreadSince = time.Time{}
 		return nil
 	case s.unreadSince.IsZero():
@@ -46,7 +55,26 @@ func (s *session) chooseHash(ctx context.Context, in *intent) error {
 	return kafkaerr.New(kerr.LeaderNotAvailable, "the keys of the topic %q cannot be read yet, so their hash is unknown", in.Target)
 }
 
-// warnOfSplitKeys logs if the target has a round's keys in other partitions, because no single hash fits it.
+// checkUpgrade brings s.upgraded up to date, and reports whether it is known. A broker of 0.8 cannot repeat a round
+// with a hash, so delivery would stand still if one took over. While the metadata is unreadable, the last answer holds.
+func (s *session) checkUpgrade(ctx context.Context) (known bool) {
+	if time.Since(s.upgradeChecked) < upgradeCheckInterval {
+		return true
+	}
+	ctx, cancel := context.WithTimeout(ctx, upgradeCheckInterval)
+	defer cancel()
+	all, err := s.engine.config.AllBrokersHave(ctx, config.DeliveryHashesCapability, s.partition.Topic.Name)
+	switch {
+	case err == nil:
+		s.upgraded = all
+	case s.upgradeChecked.IsZero():
+		return false
+	}
+	s.upgradeChecked = time.Now()
+	return true
+}
+
+// warnOfSplitKeys logs if the target has a round's keys in other partitions.
 func (w *worker) warnOfSplitKeys(ctx context.Context, r *round) {
 	if r.Aligned || r.Partitions < 2 || !r.hasKey(func(key []byte) bool { return len(key) > 0 }) {
 		return
@@ -55,7 +83,11 @@ func (w *worker) warnOfSplitKeys(ctx context.Context, r *round) {
 	if now.UnixMilli() < next || !w.counters.nextKeyCheck.CompareAndSwap(next, now.Add(keyCheckInterval).UnixMilli()) {
 		return
 	}
-	routing := produce.SampleKeys(ctx, w.engine.config.Inspector(), r.Target).Route(keyhash.Default)
+	sample := produce.SampleKeys(ctx, w.engine.config.Inspector(), r.Target)
+	routing := sample.Route(keyhash.Default)
+	if used := cmp.Or(r.Hash, keyhash.Java); used != routing.Hash { // as during an upgrade
+		routing = sample.Route(used)
+	}
 	if r.hasKey(routing.Splits) {
 		w.counters.nextKeyCheck.Store(now.Add(keyWarningInterval).UnixMilli())
 		w.logger.Warn("delayed records may go to other partitions of the target than other records with their keys",

@@ -15,8 +15,9 @@ import (
 	"gregor/internal/keyhash"
 )
 
-// The formats of progress. The second is written only while the round has a Hash. A broker of 0.8 would repeat that round
-// with Java's, and so double some records and lose others; the number makes it wait instead.
+// The formats of progress. The second is written only while the round has a Hash, which needs all brokers upgraded. One
+// that goes back to 0.8 would repeat that round with Java's, and so double some records and lose others; the number
+// makes it wait instead.
 const (
 	progressFormat = 1
 	hashedFormat   = 2

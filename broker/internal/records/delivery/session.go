@@ -33,6 +33,9 @@ type session struct {
 	last       *intent // the latest round of this session's own
 	// unreadSince is when the target's keys first could not be read, or zero if they could at the last attempt.
 	unreadSince time.Time
+	// upgraded says whether all brokers could repeat a round with a hash, as of upgradeChecked.
+	upgraded       bool
+	upgradeChecked time.Time
 
 	task      chan error // gets the result of the task; nil while there is none
 	round     *round     // what the task delivers, if anything

@@ -49,6 +49,8 @@ type node struct {
 	log      kafkatest.LogBuffer
 	// intercept, if set, is called before and after each write of progress or records. Its error becomes theirs.
 	intercept atomic.Pointer[func(step string) error]
+	// amongOlder makes it look as if another broker ran an older release.
+	amongOlder atomic.Bool
 }
 
 func newNode(t testing.TB, settings ...string) *node {
@@ -78,6 +80,12 @@ func (n *node) start() *node {
 			return (*f)(step)
 		}
 		return nil
+	})
+	brokertest.Replace(n.Broker, func(have delivery.AllBrokersHave) delivery.AllBrokersHave {
+		return func(ctx context.Context, capability, topic string) (bool, error) {
+			all, err := have(ctx, capability, topic)
+			return all && !n.amongOlder.Load(), err
+		}
 	})
 	n.Client = n.MustStart().Dial()
 	return n

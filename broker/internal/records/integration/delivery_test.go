@@ -295,12 +295,12 @@ func awaitSettled(t testing.TB, b *brokertest.Broker) {
 	waittest.For(t, func() bool { return !strings.Contains(fmt.Sprint(storedProgress(t, b)), `"round"`) })
 }
 
-// startHashed starts a node whose target has ten keys in each of the places that the hashes choose.
+// startHashed starts a node whose target has thirty keys in each of the places that the hashes choose.
 func startHashed(t *testing.T, hashes ...keyhash.Hash) *node {
 	n := newNode(t).start()
 	n.create(target, 3)
 	n.create(source, 1, delivering()...)
-	for _, key := range numbered(0, 10, "") {
+	for _, key := range numbered(0, 30, "") {
 		for _, hash := range hashes {
 			record := kafkatest.NewRecord(key, key, n.clock.now().UnixMilli())
 			n.Produce(target, hash.Partition([]byte(key), 3), kafkatest.Batch(t, 0, record))
@@ -328,8 +328,8 @@ func wantHashed(t *testing.T, n *node, hash keyhash.Hash, records int) {
 func TestDeliveryFollowsTheHashOfItsTarget(t *testing.T) {
 	t.Parallel()
 	n := startHashed(t, keyhash.Librdkafka)
-	send(t, n.Client, 0, numbered(0, 20, "")...)
-	wantHashed(t, n, keyhash.Librdkafka, 30)
+	send(t, n.Client, 0, numbered(20, 20, "")...)
+	wantHashed(t, n, keyhash.Librdkafka, 50)
 }
 
 func TestARepeatedRoundKeepsItsHash(t *testing.T) {
@@ -350,9 +350,21 @@ func TestARepeatedRoundKeepsItsHash(t *testing.T) {
 	n.Kill()
 	n.intercept.Store(nil)
 	n.start()
-	wantHashed(t, n, keyhash.Sarama, 30)
+	wantHashed(t, n, keyhash.Sarama, 50)
 	if stored := fmt.Sprint(storedProgress(t, n.Broker)); !strings.Contains(stored, `"format":1`) {
 		t.Errorf("release 0.8 cannot go on from %s", stored)
+	}
+}
+
+func TestDeliveryKeepsJavasHashUntilAllBrokersAreUpgraded(t *testing.T) {
+	t.Parallel()
+	n := startHashed(t, keyhash.Librdkafka)
+	n.amongOlder.Store(true)
+	send(t, n.Client, 0, numbered(0, 20, "")...)
+	waittest.For(t, func() bool { return len(values(t, n.Topic(target).Partitions()...)) == 50 })
+	waittest.For(t, func() bool { return strings.Contains(n.log.String(), "they fit the librdkafka partitioner") })
+	if n.hasStored(`"format":2`) {
+		t.Error("release 0.8 cannot take over")
 	}
 }
 
@@ -360,6 +372,6 @@ func TestDeliveryGoesOnIfNoHashFits(t *testing.T) {
 	t.Parallel()
 	n := startHashed(t, keyhash.Librdkafka, keyhash.Sarama)
 	send(t, n.Client, 0, numbered(0, 10, "")...)
-	waittest.For(t, func() bool { return len(values(t, n.Topic(target).Partitions()...)) == 30 })
+	waittest.For(t, func() bool { return len(values(t, n.Topic(target).Partitions()...)) == 70 })
 	waittest.For(t, func() bool { return strings.Contains(n.log.String(), "than the java partitioner chooses") })
 }

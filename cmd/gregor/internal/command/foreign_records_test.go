@@ -25,7 +25,7 @@ func TestProduceFollowsTheHashOfOtherProducers(t *testing.T) {
 		name := string(hash)
 		b.CreateTopic(name, 6)
 		writer.Stdin = "new:v\n"
-		for n := range 12 {
+		for n := range 20 {
 			key := fmt.Append(nil, "user-", n)
 			b.Produce(&kgo.Record{Topic: name, Key: key, Value: key, Partition: hash.Partition(key, 6)})
 			writer.Stdin += string(key) + ":\n"
@@ -34,7 +34,7 @@ func TestProduceFollowsTheHashOfOtherProducers(t *testing.T) {
 			t.Errorf("%s: %v\n%s", hash, err, stderr)
 		}
 		finder.Prints(fmt.Sprint(`"partition":`, hash.Partition([]byte("new"), 6)), name, "-k", "new", "--format=json")
-		for n := range 12 {
+		for n := range 20 {
 			finder.Prints(`"value":null`, name, "-k", fmt.Sprint("user-", n), "--latest", "--format=json")
 		}
 	}
@@ -43,7 +43,7 @@ func TestProduceFollowsTheHashOfOtherProducers(t *testing.T) {
 
 func TestATombstoneThatWouldMissItsKey(t *testing.T) {
 	b := embedtest.StartBroker(t)
-	b.CreateTopic("users", 6)
+	b.Command(topic.Command).Output(words("create users -p 6 -c cleanup.policy=compact")...)
 	key, partition := []byte("user"), int32(0)
 	for slices.ContainsFunc(keyhash.All(), func(h keyhash.Hash) bool { return h.Partition(key, 6) == partition }) {
 		partition++
@@ -56,6 +56,51 @@ func TestATombstoneThatWouldMissItsKey(t *testing.T) {
 	stdout, stderr, err := b.Command(find.Command).Run(words("users -k user --latest")...)
 	if err != nil || stdout != "user\n" || !strings.Contains(stderr, "a tombstone has missed") {
 		t.Errorf("%q, %v\n%s", stdout, err, stderr)
+	}
+}
+
+// writeKeys writes the keys from prefix0 on, each to the partition that it would have in a topic with so many.
+func writeKeys(b *embedtest.Broker, name, prefix string, keys int, hash keyhash.Hash, partitions int) (tombstones string) {
+	var records []*kgo.Record
+	for n := range keys {
+		key := fmt.Append(nil, prefix, n)
+		records = append(records, &kgo.Record{Topic: name, Key: key, Value: key, Partition: hash.Partition(key, partitions)})
+		tombstones += string(key) + ":\n"
+	}
+	b.Produce(records...)
+	return tombstones
+}
+
+func TestTombstonesReachKeysWhoseHashIsNotFollowed(t *testing.T) {
+	b := embedtest.StartBroker(t)
+	writer, finder := b.Command(produce.Command), b.Command(find.Command)
+	for name, c := range map[string]struct {
+		hash        keyhash.Hash
+		keys, later int
+	}{"mixed": {keyhash.Java, 30, 3000}, "few": {keyhash.Librdkafka, 5, 0}} {
+		b.Command(topic.Command).Output("create", name, "-p3", "-c", "cleanup.policy=compact")
+		writer.Stdin = writeKeys(b, name, "user-", c.keys, c.hash, 3) + "fresh:v\n"
+		writeKeys(b, name, "later-", c.later, keyhash.Librdkafka, 3)
+		writer.Output(name, "-K:", "-Z", "--timeout=1m")
+		for n := range c.keys {
+			finder.Prints(`"value":null`, name, "-k", fmt.Sprint("user-", n), "--latest", "--format=json")
+		}
+		finder.Prints(fmt.Sprint(`"partition":`, keyhash.Java.Partition([]byte("fresh"), 3)), name, "-k", "fresh", "--format=json")
+	}
+}
+
+func TestATombstoneIsRefusedOnlyForItsOwnKeyOnACompactedTopic(t *testing.T) {
+	b := embedtest.StartBroker(t)
+	writer := b.Command(produce.Command)
+	for _, policy := range []string{"compact", "delete"} {
+		b.Command(topic.Command).Output("create", policy, "-p5", "-c", "cleanup.policy="+policy)
+		misplaced := writeKeys(b, policy, "user-", 40, keyhash.Java, 2)
+		writer.Stdin = "new:\n"
+		runWithWarning(t, writer, "partitions were added", policy, "-K:", "-Z", "--timeout=1m")
+		writer.Stdin = misplaced
+		if _, _, err := writer.Run(policy, "-K:", "-Z", "--timeout=1m"); (err != nil) != (policy == "compact") {
+			t.Errorf("%s: %v", policy, err)
+		}
 	}
 }
 

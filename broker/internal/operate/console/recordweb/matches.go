@@ -20,6 +20,8 @@ type matches struct {
 	Counted     bool
 	PaddedKey   bool
 	ExportURL   string
+	// MayHideValue says that the latest record of a key is a tombstone, or was found by an earlier step and may be one.
+	MayHideValue bool
 }
 
 // Searched returns the number of offsets that the search has behind it.
@@ -47,6 +49,7 @@ func (s *screen) search(r *web.Request, page recordview.Query, d defaults) error
 	m.Seen += int64(len(m.Records))
 	if q.Latest {
 		m.Seen = min(m.Seen, 1)
+		m.MayHideValue = q.Key != nil && m.Seen > 0 && (len(m.Records) == 0 || m.Records[0].Value.Null())
 	}
 	m.Count, m.Counted = m.Seen, m.Complete
 	if m.Remaining > 0 && len(m.Unavailable) == 0 {

@@ -7,6 +7,7 @@ import (
 
 	"gregor/internal/protocol"
 	"gregor/internal/schema/headertext"
+	"gregor/internal/schema/recordjson"
 	"gregor/log/batch"
 )
 
@@ -24,9 +25,12 @@ type Matcher struct {
 	// Decode, if set, returns the JSON of a value that has a schema, or nil. Clones call it concurrently.
 	Decode func(batch.Record) []byte
 	// DecodeKey is Decode for the key.
-	DecodeKey func(batch.Record) []byte
+	DecodeKey func(batch.Record) ([]byte, error)
+	// OpaqueKey, if set, is told of a key with a value that does not match, and is binary or has made DecodeKey fail.
+	OpaqueKey func(key []byte, undecoded error)
 
 	key        *shown
+	keyJSON    []byte  // the key in its canonical spelling, if it is JSON
 	texts      []shown // folded if ignoreCase is set
 	ignoreCase bool
 	fields     []field
@@ -61,7 +65,9 @@ func Compile(f protocol.Filter) (m Matcher, err error) {
 }
 
 // RequireKey adds the condition that the key is shown as text.
-func (m *Matcher) RequireKey(text []byte) { m.key = new(parseShown(text)) }
+func (m *Matcher) RequireKey(text []byte) {
+	m.key, m.keyJSON = new(parseShown(text)), recordjson.Canonical(nil, text)
+}
 
 func foldEach(texts [][]byte) {
 	for i, text := range texts {
@@ -93,7 +99,7 @@ func parseEach[T any](kind string, conditions [][]byte, limit int, parse func([]
 // Clone returns a Matcher with the same conditions for another goroutine. It may be called while m is matching.
 func (m *Matcher) Clone() Matcher {
 	return Matcher{
-		Decode: m.Decode, DecodeKey: m.DecodeKey,
+		Decode: m.Decode, DecodeKey: m.DecodeKey, OpaqueKey: m.OpaqueKey, keyJSON: m.keyJSON,
 		key: m.key, texts: m.texts, ignoreCase: m.ignoreCase, fields: m.fields, headers: m.headers,
 	}
 }
@@ -135,14 +141,32 @@ func (m *Matcher) Match(r *batch.Record) bool {
 	return all
 }
 
-// matchesKey takes a decoded string with or without its quotes.
 func (m *Matcher) matchesKey(r *batch.Record) bool {
-	var decoded []byte
-	if m.DecodeKey != nil {
-		decoded = m.DecodeKey(*r)
+	if m.key.is(m, r.Key) || bytes.HasPrefix(r.Key, []byte("{")) && m.isKeyAsJSON(r.Key) {
+		return true
 	}
-	isString := len(decoded) >= 2 && decoded[0] == '"'
-	return m.key.is(m, r.Key) || m.key.is(m, decoded) || isString && m.key.is(m, decoded[1:len(decoded)-1])
+	var decoded []byte
+	var err error
+	if m.DecodeKey != nil {
+		decoded, err = m.DecodeKey(*r)
+	}
+	if decoded == nil {
+		if m.OpaqueKey != nil && r.Value != nil && (err != nil || protocol.IsBinary(r.Key)) {
+			m.OpaqueKey(r.Key, err)
+		}
+		return false
+	}
+	isString := len(decoded) >= 2 && decoded[0] == '"' // which is taken with or without its quotes
+	return m.key.is(m, decoded) || isString && m.key.is(m, decoded[1:len(decoded)-1]) || m.isKeyAsJSON(decoded)
+}
+
+// isKeyAsJSON reports whether text is the key in any spelling of JSON.
+func (m *Matcher) isKeyAsJSON(text []byte) bool {
+	if m.keyJSON == nil {
+		return false
+	}
+	m.rewritten = recordjson.Canonical(m.rewritten, text)
+	return bytes.Equal(m.rewritten, m.keyJSON)
 }
 
 // NotJSON reports whether a record has met all other conditions, but its value could not be read as a JSON object or

@@ -11,6 +11,8 @@ import (
 	"strings"
 	"unicode"
 	"unicode/utf8"
+
+	"gregor/internal/protocol"
 )
 
 const (
@@ -45,12 +47,12 @@ func parseShown(text []byte) shown {
 		s.starts = addReading(readingsOf(start), HexKey(start))
 	}
 	// "10" and "20 30" are far more often numbers.
-	if data := readHex(text); len(data) > 2 || len(data) == 2 && isBinary(data) {
+	if data := readHex(text); len(data) > 2 || len(data) == 2 && protocol.IsBinary(data) {
 		s.hex, s.dump = data, bytes.Contains(text, []byte("  |"))
-	} else if isBinary(data) {
+	} else if protocol.IsBinary(data) {
 		s.whole = addReading(s.whole, data)
 	}
-	if data, err := base64.StdEncoding.AppendDecode(nil, text); err == nil && isBinary(data) {
+	if data, err := base64.StdEncoding.AppendDecode(nil, text); err == nil && protocol.IsBinary(data) {
 		s.whole = addReading(s.whole, data)
 	}
 	return s
@@ -90,7 +92,7 @@ func hasReading(all [][]byte, data []byte) bool {
 
 // HexKey returns the binary key that the console shows as text, or nil.
 func HexKey(text []byte) []byte {
-	if key := readHex(text); isBinary(key) {
+	if key := readHex(text); protocol.IsBinary(key) {
 		return key
 	}
 	return nil
@@ -119,7 +121,7 @@ func (s *shown) isPartOf(m *Matcher, value []byte) bool {
 			}
 		}
 	}
-	if s.hex != nil && bytes.Contains(value, s.hex) && (s.dump || isBinary(value)) {
+	if s.hex != nil && bytes.Contains(value, s.hex) && (s.dump || protocol.IsBinary(value)) {
 		return true
 	}
 	return hasReading(s.whole, value) || s.isCutFrom(m, value)
@@ -132,7 +134,7 @@ func (s *shown) is(m *Matcher, data []byte) bool {
 	}
 	readings := s.readingsFor(data)
 	return hasReading(readings, data) || hasReading(readings, m.unescaped(data)) || hasReading(s.whole, data) ||
-		bytes.Equal(data, s.hex) && isBinary(data) || s.isCutFrom(m, data)
+		bytes.Equal(data, s.hex) && protocol.IsBinary(data) || s.isCutFrom(m, data)
 }
 
 // isCutFrom reports whether s is what the console shows of data that is too long.
@@ -224,10 +226,4 @@ func readHex(text []byte) (data []byte) {
 		data = append(data, b[0])
 	}
 	return data
-}
-
-// isBinary reports whether data is shown as hex or base64.
-func isBinary(data []byte) bool {
-	return !utf8.Valid(data) ||
-		bytes.ContainsFunc(data, func(r rune) bool { return r < ' ' && !strings.ContainsRune("\n\r\t\x1b", r) })
 }

@@ -4,13 +4,9 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"sync/atomic"
 	"time"
 
-	"github.com/twmb/franz-go/pkg/kerr"
-
 	"gregor/broker/internal/core/api"
-	"gregor/broker/internal/core/kafkaerr"
 	"gregor/broker/internal/operate/inspect/schemaview"
 	"gregor/internal/protocol"
 	"gregor/internal/schema/schemaclient"
@@ -31,7 +27,10 @@ const (
 	decodeTime = 5 * stepTime
 )
 
-var errOutOfTime = errors.New("decoding the records before it took too long; open this one by itself")
+var (
+	errOutOfTime   = errors.New("decoding the records before it took too long; open this one by itself")
+	errRegistryOff = errors.New("the schema registry is off on the leader of its partition")
+)
 
 func decodedSize(d *protocol.Decoded) int {
 	switch {
@@ -40,7 +39,7 @@ func decodedSize(d *protocol.Decoded) int {
 	case d.Schema == nil:
 		return len(d.Problem)
 	}
-	return overhead + len(d.JSON.Data) + len(d.Schema.Subject) + len(d.Times)*4*overhead
+	return overhead + len(d.JSON.Data) + len(d.RecordName) + len(d.Schema.Subject) + len(d.Times)*4*overhead
 }
 
 // decoder decodes the records of one step with the rights of its user. The leader does this, because the other brokers
@@ -50,8 +49,8 @@ type decoder struct {
 	topic    string
 	resolver *schemaclient.Resolver
 	deadline time.Time
-	// undecodedKey is why a key could not be compared, although its schema may exist.
-	undecodedKey atomic.Pointer[error]
+	// namesKeys says that the copy of a key gets the name of its type.
+	namesKeys bool
 }
 
 // newDecoder returns nil if the step needs none, or if the registry is off.
@@ -64,7 +63,9 @@ func (s *server) newDecoder(ctx context.Context, req api.Request, in stepRequest
 		return nil
 	}
 	resolver.Timeout, resolver.MaxMisses = lookupTime, maxUnknownIDs
-	return &decoder{ctx: ctx, topic: in.Topic, resolver: resolver, deadline: time.Now().Add(decodeTime)}
+	return &decoder{
+		ctx: ctx, topic: in.Topic, resolver: resolver, deadline: time.Now().Add(decodeTime), namesKeys: in.EveryEncoding,
+	}
 }
 
 func (d *decoder) field(r *batch.Record, part schemaclient.Part) schemaclient.Field {
@@ -92,21 +93,17 @@ func (d *decoder) valueAsJSON(r batch.Record) []byte {
 	return text
 }
 
-// keyAsJSON is for recordmatch.Matcher.DecodeKey.
-func (d *decoder) keyAsJSON(r batch.Record) []byte {
-	text, _, err := d.decode(d.field(&r, schemaclient.Key))
-	if schemaclient.Forbidden(err) || errors.Is(err, schemaclient.ErrUnavailable) || errors.Is(err, errOutOfTime) {
-		d.undecodedKey.Store(new(err))
+// keyAsJSON is for recordmatch.Matcher.DecodeKey. The receiver may be nil.
+func (d *decoder) keyAsJSON(r batch.Record) ([]byte, error) {
+	if d != nil {
+		text, _, err := d.decode(d.field(&r, schemaclient.Key))
+		return text, err
 	}
-	return text // a key that no schema decodes is shown as its bytes
-}
-
-// keyFailure returns an error if keyAsJSON has met such a key. The receiver may be nil.
-func (d *decoder) keyFailure() error {
-	if d == nil || d.undecodedKey.Load() == nil {
-		return nil
+	header, _ := r.Headers.Lookup(schemaclient.Key.Header())
+	if (schemaclient.Field{Data: r.Key, Header: header}).NamesSchema() {
+		return nil, errRegistryOff
 	}
-	return kafkaerr.New(kerr.RequestTimedOut, "its keys could not be decoded: %v", *d.undecodedKey.Load())
+	return nil, nil
 }
 
 // copyDecoded returns at most cut bytes of JSON, or nil for a key or a value that needs no schema.
@@ -126,7 +123,11 @@ func (d *decoder) copyDecoded(r *batch.Record, part schemaclient.Part, cut int) 
 	for _, t := range d.resolver.Times(d.ctx, field, maxTimes) {
 		times = append(times, protocol.DecodedTime{Field: fmt.Sprintf("%.100s", t.Field), Number: t.Number, Text: t.Text})
 	}
-	return &protocol.Decoded{JSON: copyField(text, cut), Times: times, Schema: &protocol.Schema{
+	var name string
+	if d.namesKeys && part == schemaclient.Key {
+		name = fmt.Sprintf("%.500s", d.resolver.RecordName(d.ctx, field))
+	}
+	return &protocol.Decoded{JSON: copyField(text, cut), RecordName: name, Times: times, Schema: &protocol.Schema{
 		ID: schema.ID, GUID: schema.GUID, Type: string(schema.Type), Subject: schema.Subject, Version: schema.Version,
 	}}
 }

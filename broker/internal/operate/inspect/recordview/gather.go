@@ -22,6 +22,7 @@ type gathered struct {
 	bytes      int64
 	exhausted  bool
 	notJSON    bool
+	opaque     protocol.OpaqueKeys
 	unordered  bool
 	busy       time.Duration // of the broker that took longest
 }
@@ -59,6 +60,7 @@ func gather(ctx context.Context, c relay.Caller, l layout, in stepRequest) (gath
 		out.bytes += reply.Value.Bytes
 		out.exhausted = out.exhausted || reply.Value.Exhausted
 		out.notJSON = out.notJSON || reply.Value.NotJSON
+		out.opaque.Add(opaqueKeysOf(in, reply.Broker, reply.Value))
 		out.busy = max(out.busy, reply.Value.Busy)
 		out.unordered = out.unordered || reply.Value.Unordered
 	}

@@ -87,19 +87,26 @@ func (s *server) sampleKeys(ctx context.Context, _ api.Request, topic string) (*
 }
 
 func readKeys(ctx context.Context, c relay.Caller, l layout) (_ *keyhash.Sample, records int) {
-	keys := &keyhash.Sample{Partitions: len(l.Leaders), Partial: true}
-	source := protocol.Source{Topic: l.Topic, Uncommitted: true, Cut: sampleKeyBytes}
-	in, err := Query{Source: source, NewestFirst: true, Limit: sampleRecords}.request(l)
-	if err != nil {
-		return keys, 0
-	}
-	in.ScanBytes = sampleScanBytes
-	g, err := gather(ctx, c, l, in)
-	keys.Partial = err != nil || len(g.Unavailable) > 0
-	for _, r := range g.records {
-		if !r.Key.Cut() {
-			keys.Add(r.Key.Data, r.Partition, r.Offset, r.Value.Null())
+	keys := &keyhash.Sample{Partitions: len(l.Leaders)}
+	read := func(newest bool, add func(key []byte, partition int32, offset int64, tombstone bool)) {
+		source := protocol.Source{Topic: l.Topic, Uncommitted: true, Cut: sampleKeyBytes}
+		in, err := Query{Source: source, NewestFirst: newest, Limit: sampleRecords}.request(l)
+		var g gathered
+		if err == nil {
+			in.ScanBytes = sampleScanBytes
+			g, err = gather(ctx, c, l, in)
+		}
+		keys.Partial = keys.Partial || err != nil || len(g.Unavailable) > 0
+		records += len(g.records)
+		for _, r := range g.records {
+			if !r.Key.Cut() {
+				add(r.Key.Data, r.Partition, r.Offset, r.Value.Null())
+			}
 		}
 	}
-	return keys, len(g.records)
+	read(true, keys.Add)
+	if keys.NeedsOldest() {
+		read(false, keys.AddOldest)
+	}
+	return keys, records
 }

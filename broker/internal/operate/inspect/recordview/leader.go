@@ -142,9 +142,6 @@ func (s *server) step(ctx context.Context, req api.Request, in stepRequest) (ste
 	if err != nil {
 		return stepResult{}, err
 	}
-	if in.ShownKey != nil {
-		matcher.RequireKey(in.ShownKey)
-	}
 	if !in.Live {
 		awaitAcknowledged(ctx, t, in.Partitions)
 	}
@@ -164,10 +161,18 @@ func (s *server) step(ctx context.Context, req api.Request, in stepRequest) (ste
 		in.ScanBytes = int64(min(float64(in.ScanBytes), window))
 	}
 
-	decoder := s.newDecoder(ctx, req, in)
+	decoder, opaque := s.newDecoder(ctx, req, in), new(opaqueKeys)
+	if in.ShownKey != nil {
+		matcher.RequireKey(in.ShownKey)
+		matcher.DecodeKey, matcher.OpaqueKey = decoder.keyAsJSON, opaque.note
+	}
 	out := s.runStep(ctx, t, in, matcher, decoder)
-	if err := decoder.keyFailure(); err != nil { // the key may be among those, so the step has to be repeated
-		out.Records, out.Partitions = nil, failed(in.Partitions, err)
+	if in.EveryEncoding && opaque.passing != nil { // the client repeats the step
+		err := kafkaerr.New(kerr.RequestTimedOut, "its keys could not be decoded: %v", opaque.passing)
+		out.Records, out.Partitions, opaque.examples = nil, failed(in.Partitions, err), protocol.OpaqueKeys{}
+	}
+	if in.ShownKey != nil {
+		out.Opaque = &opaque.examples
 	}
 	if in.isSearch() {
 		s.SearchedBytes.Add(out.Bytes)

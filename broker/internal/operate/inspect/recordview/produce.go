@@ -131,7 +131,7 @@ func (t Target) Produce(ctx context.Context, records []NewRecord, timeout time.D
 		case r.Partition != nil:
 			result.Partition = *r.Partition
 		case r.Key != nil:
-			result.Partition = routing.Hash.Partition(r.Key, len(t.layout.Leaders))
+			result.Partition = routing.Partition(r.Key, len(t.layout.Leaders))
 		default:
 			result.Partition = anyPartition()
 		}

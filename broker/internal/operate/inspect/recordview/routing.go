@@ -31,7 +31,7 @@ func (t Target) routeBySample(ctx context.Context, timeout time.Duration) keyhas
 	if !t.mayRead() { // as in gregor produce, which cannot sample for this user
 		chosen = cmp.Or(chosen, keyhash.Java)
 	}
-	return produce.SampleKeys(ctx, t.caller, t.Topic()).Route(chosen)
+	return produce.SampleKeys(ctx, t.caller, t.Topic()).RouteByKey(chosen)
 }
 
 // firstSplit returns the index of the first record whose key may be in another partition, or -1. A user who may not read

@@ -53,7 +53,7 @@ func (server *server) runStep(
 	ctx context.Context, t *replica.Topic, in stepRequest, m recordmatch.Matcher, d *decoder,
 ) stepResult {
 	if d != nil {
-		m.Decode, m.DecodeKey = d.valueAsJSON, d.keyAsJSON
+		m.Decode = d.valueAsJSON
 	}
 	reader := server.readers.Get().(*committed.Reader)
 	defer server.readers.Put(reader)

@@ -64,6 +64,7 @@ func searchStep(ctx context.Context, c relay.Caller, l layout, q protocol.Search
 		return protocol.Found{}, err
 	}
 	found := protocol.Found{Gaps: g.Gaps, Records: g.records, Held: g.held(), Bytes: g.bytes, Partitions: len(l.Leaders)}
+	found.Opaque = g.opaque
 	found.NotJSON = g.notJSON || strings.HasSuffix(q.After, notJSONMark)
 	for _, p := range g.partitions {
 		found.Total += p.Skips.Count(p.Readable.From, p.Readable.To)
@@ -101,7 +102,7 @@ func searchRequest(q protocol.SearchQuery, l layout) (stepRequest, error) {
 		return in, err
 	}
 	if q.KeyAsShown {
-		in.Key, in.ShownKey = nil, q.Key
+		in.Key, in.ShownKey, in.EveryEncoding = nil, q.Key, q.EveryEncoding
 	}
 	if err := in.setRange(q, l); err != nil {
 		return in, err
@@ -174,6 +175,9 @@ func summarize(q protocol.SearchQuery, f protocol.Found) string {
 	}
 	if f.NotJSON {
 		sentences = append(sentences, "Some values are not JSON objects or arrays, and were not searched for fields.")
+	}
+	if f.Opaque.Undecoded != "" {
+		sentences = append(sentences, "Some keys could not be compared: "+f.Opaque.Undecoded+".")
 	}
 	if n := len(f.Unavailable); n > 0 {
 		sentences = append(sentences, prose.Count(n, "partition")+" could not be searched.")

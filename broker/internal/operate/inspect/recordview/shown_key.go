@@ -48,10 +48,10 @@ func searchShownKey(ctx context.Context, c relay.Caller, l layout, q protocol.Se
 }
 
 func mayHaveEncodings(ctx context.Context, c relay.Caller, q protocol.SearchQuery) bool {
-	if len(q.Key) == 0 || len(q.Key) > recordmatch.MaxTextBytes || !schemaview.Enabled(ctx, c) {
+	if len(q.Key) == 0 || len(q.Key) > recordmatch.MaxTextBytes {
 		return false
 	}
-	return q.EveryEncoding || schemaview.HasKeySubject(ctx, c, q.Topic)
+	return q.EveryEncoding || schemaview.Enabled(ctx, c) && schemaview.HasKeySubject(ctx, c, q.Topic)
 }
 
 // choosePass returns "" if no other key is shown like that of q.

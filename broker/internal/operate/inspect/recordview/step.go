@@ -57,6 +57,8 @@ type stepRequest struct {
 
 	Filter   protocol.Filter `json:",omitzero"`  // only records that meet it; needs Backward
 	ShownKey []byte          `json:",omitempty"` // only records whose key is shown as this text; needs Backward
+	// EveryEncoding says that the answer is relied on to be complete; see protocol.SearchQuery.
+	EveryEncoding bool `json:",omitempty"`
 
 	Key    []byte // only records with this key, unless it is nil; needs Backward
 	Since  int64  // only records with this timestamp or a later one, unless it is 0
@@ -124,6 +126,8 @@ type stepResult struct {
 	Busy       time.Duration
 	Exhausted  bool // the step has reached its limit of time or bytes
 	NotJSON    bool // see recordmatch.Matcher.NotJSON
+	// Opaque is set for a ShownKey, except by release 0.8.
+	Opaque *protocol.OpaqueKeys `json:",omitempty"`
 	// Frontier is the best rank that a match can have in what the step had no time to search.
 	Frontier *int64 `json:",omitempty"`
 	// Unordered says that the limits of the step were too small to compare the partitions.

@@ -67,8 +67,8 @@ func deadline(tombstone time.Time, wait time.Duration) *time.Time {
 func (c compaction) promise(subject string, by *time.Time) advice.Text {
 	switch {
 	case by != nil && by.Before(time.Now()):
-		return advice.Textf("%s should have been gone by %s; see why not with %s",
-			subject, by.Local().Format(time.RFC3339), advice.Command("explain topic", advice.Operand(c.topic)))
+		return advice.Textf("%s should be gone by now, unless the tombstone was written later than its timestamp says; see %s",
+			subject, advice.Command("explain topic", advice.Operand(c.topic)))
 	case by != nil:
 		return advice.Textf("%s will be gone by %s.", subject, by.Local().Format(time.RFC3339))
 	case c.unknown != nil:

@@ -1,7 +1,6 @@
 package find
 
 import (
-	"bytes"
 	"cmp"
 	"context"
 	"encoding/hex"
@@ -17,6 +16,7 @@ import (
 	"gregor/cmd/gregor/internal/client/connect"
 	"gregor/cmd/gregor/internal/client/inventory"
 	"gregor/cmd/gregor/internal/client/question"
+	"gregor/cmd/gregor/internal/client/registry"
 	"gregor/cmd/gregor/internal/command/produce"
 	"gregor/cmd/gregor/internal/term/terminal"
 	"gregor/cmd/gregor/internal/term/usage"
@@ -26,16 +26,19 @@ import (
 	"gregor/internal/schema/schemaclient"
 )
 
+// maxUnknownIDs limits the lookups that are wasted on binary keys that only happen to begin with a zero.
+const maxUnknownIDs = 1000
+
 // EraseCommand returns "gregor topic erase".
 func EraseCommand(streams terminal.Streams) *cobra.Command {
 	c := &cobra.Command{
 		Use:        "erase TOPIC",
 		SuggestFor: []string{"tombstone", "forget"},
 		Short:      "Erase one key of a compacted topic (gregor only)",
-		Long: `Searches all partitions for a key as gregor topic find shows it, in every
-encoding that it was written in, and writes a tombstone with exactly those bytes
-to each place that has a value. Compaction then removes the values, and later
-the key. The command says by when, or which setting must give a deadline.
+		Long: `Searches all partitions for a key, as text and in every encoding that a schema
+decodes to it, and writes a tombstone with exactly those bytes to each place
+that has a value. Compaction then removes the values, and later the key. The
+command says by when, or which setting must give a deadline.
 
 On a topic that is not compacted, a tombstone removes nothing, so none is
 written. There a record goes only with all before it: by retention, or with
@@ -43,7 +46,8 @@ gregor topic trim.
 
 --check writes nothing, and fails while the topic still has a value of the key.
 Without it, the exit code is 3 if no record has the key. Both fail if a
-partition cannot be searched.`,
+partition cannot be searched, or if --key meets a key that names a schema and
+cannot be decoded. --key-hex and --key-base64 need no schema.`,
 		Example: `  gregor topic erase profiles --key jane --dry-run
   gregor topic erase profiles --key jane
   gregor topic erase profiles --key jane --check`,
@@ -53,10 +57,12 @@ partition cannot be searched.`,
 	c.ValidArgsFunction = connect.FirstArg(s.Connection.CompleteTopics, cobra.ShellCompDirectiveNoFileComp)
 	var key keyFlags
 	key.add(c.Flags())
+	var foreign registry.Options
+	foreign.AddFlag(c)
 	check := c.Flags().Bool("check", false, "only check that the key's values are gone")
 	s.Destructive(c).MarkFlagsMutuallyExclusive("check", "dry-run")
 	c.RunE = func(c *cobra.Command, args []string) (err error) {
-		e := erasure{Session: s}
+		e := erasure{Session: s, foreign: foreign}
 		// Compaction also has to remove the values of transactions that are open or aborted.
 		e.query.Source = protocol.Source{Topic: args[0], Cut: maxFieldBytes, Uncommitted: true}
 		e.query.KeyAsShown = c.Flags().Changed("key")
@@ -65,6 +71,9 @@ partition cannot be searched.`,
 		}
 		if e.query.Key == nil {
 			return errors.New("name the key to erase with one of --key, --key-hex and --key-base64")
+		}
+		if foreign.Given() && !e.query.KeyAsShown {
+			return errors.New("--registry is for --key; the bytes of a key need no schema")
 		}
 		return question.Run(s, func(ctx context.Context, _ []string) error {
 			if err := e.locate(); err != nil {
@@ -83,7 +92,9 @@ partition cannot be searched.`,
 type erasure struct {
 	*admin.Session
 	query      protocol.SearchQuery
+	foreign    registry.Options
 	compaction compaction
+	opaque     protocol.OpaqueKeys
 	rows       []erased
 }
 
@@ -102,10 +113,63 @@ type erased struct {
 	last *protocol.Record
 }
 
+// search returns the places of the key, and of those that are shown like it.
+func (e *erasure) search(ctx context.Context) ([]*place, error) {
+	s := &search{session: e.Session, ask: asker(e.Session, protocol.SearchEncodings)}
+	if e.foreign.Given() {
+		connection, err := e.foreign.Connect(ctx, &e.Connection)
+		if err != nil {
+			return nil, err
+		}
+		defer connection.Close()
+		s.foreign = schemaclient.NewResolver(connection.Client, schemaclient.NewCache())
+		s.foreign.MaxMisses = maxUnknownIDs
+		s.ask = asker(e.Session, protocol.SearchRange)
+	}
+	places, err := s.places(ctx, e.query)
+	e.opaque = s.opaque
+	return places, err
+}
+
+// choose returns the places of the key that the user has named. It never guesses, because a tombstone cannot be undone.
+func (e *erasure) choose(places []*place) ([]*place, error) {
+	named, alike := byName(places)
+	alike = slices.DeleteFunc(alike, func(p *place) bool { return p.values == 0 })
+	switch {
+	case !isOneKey(named):
+		return nil, fmt.Errorf("different keys have this text; name one with %s", keyChoices(named))
+	case len(named) == 0 && len(alike) > 0:
+		return nil, fmt.Errorf("no key was found with exactly this text (--key-hex %x), but others are shown like it; "+
+			"name one with %s", e.query.Key, keyChoices(alike))
+	case len(alike) > 0:
+		e.Warnf("keys that are only shown like this one are left out; name one with %s", keyChoices(alike))
+	}
+	if e.opaque.Binary != "" {
+		e.Warnf("keys that are not text, such as the one that begins with %s, are left out; name one with --key-hex",
+			e.opaque.Binary)
+	}
+	return named, nil
+}
+
+// doubt returns an error if the key may be in more places than were found.
+func (e *erasure) doubt() error {
+	if e.opaque.Undecoded == "" {
+		return nil
+	}
+	text := uncompared(e.opaque)
+	if !e.foreign.Given() {
+		text += "; for the schemas of another registry, add --registry"
+	}
+	return errors.New(terminal.Escape(text))
+}
+
 func (e *erasure) locate() error {
 	ctx, stop := e.UntilInterrupted()
 	defer stop()
-	places, err := (&search{session: e.Session, ask: asker(e.Session, protocol.SearchEncodings)}).places(ctx, e.query)
+	places, err := e.search(ctx)
+	if err == nil {
+		places, err = e.choose(places)
+	}
 	switch {
 	case err != nil && ctx.Err() != nil:
 		return errors.New("interrupted; nothing was written")
@@ -117,18 +181,15 @@ func (e *erasure) locate() error {
 	e.compaction, e.rows = readCompaction(ctx, e.Session, e.query.Topic), []erased{}
 	for _, p := range places {
 		last := p.last()
-		if !p.named && !bytes.Equal(last.Key.Data, places[0].last().Key.Data) {
-			return errors.New("several different keys are shown like this one; name one with --key-hex or --key-base64")
-		}
 		row := erased{
 			Topic: e.query.Topic, Partition: last.Partition, KeyHex: hex.EncodeToString(last.Key.Data),
 			Values: p.values, NeedsTombstone: p.hasValue(), last: last,
 		}
-		if d := last.DecodedKey; d != nil && d.Schema != nil {
-			row.SchemaID = &d.Schema.ID
+		if p.decoded != nil {
+			row.SchemaID = &p.decoded.Schema.ID
 		}
 		if !row.NeedsTombstone {
-			e.setDeadlines(&row, time.UnixMilli(last.Timestamp))
+			e.setDeadlines(&row, time.UnixMilli(max(last.Timestamp, cmp.Or(p.value, last).Timestamp)))
 		}
 		e.rows = append(e.rows, row)
 	}
@@ -163,15 +224,18 @@ func (e *erasure) erase(ctx context.Context) error {
 	topic, pending := e.query.Topic, e.pending()
 	switch {
 	case len(e.rows) == 0:
-		return ErrNone
+		return cmp.Or(e.doubt(), ErrNone)
 	case e.compaction.off:
 		return e.notCompacted()
+	case e.compaction.unknown != nil && len(pending) > 0:
+		return fmt.Errorf("nothing was written, because it takes DESCRIBE_CONFIGS to see whether topic %q is compacted: %w",
+			topic, e.compaction.unknown)
 	}
 	for _, row := range pending {
 		e.setDeadlines(row, time.Now())
 	}
 	change := admin.Change{
-		Plan: e.rows, Long: true, Done: "Nothing to write: the key has a tombstone wherever it is.",
+		Plan: e.rows, Long: true, Done: "Nothing to write: the key has a tombstone wherever it was found.",
 		Show: func(p *terminal.Page) { e.showPlaces(p); e.showDeadlines(p) },
 	}
 	tombstones := terminal.Count(len(pending), "tombstone")
@@ -197,7 +261,7 @@ func (e *erasure) erase(ctx context.Context) error {
 		}
 		return nil
 	}
-	return e.Execute(ctx, change)
+	return cmp.Or(e.Execute(ctx, change), e.doubt())
 }
 
 // notCompacted names the trim that would remove the key's values from the first partition that has some.
@@ -239,18 +303,21 @@ func (e *erasure) write(ctx context.Context, rows []*erased) error {
 }
 
 func (e *erasure) check() error {
-	values, pending := e.values(), len(e.pending())
+	values, pending, doubt := e.values(), len(e.pending()), e.doubt()
 	result := struct {
-		Erased bool     `json:"erased"`
-		Places []erased `json:"places"`
-	}{values == 0, e.rows}
+		Erased bool                `json:"erased"`
+		Places []erased            `json:"places"`
+		Opaque protocol.OpaqueKeys `json:"opaque_keys,omitzero"`
+	}{values == 0 && doubt == nil, e.rows, e.opaque}
 	err := e.Print(result, func(p *terminal.Page) {
 		if len(e.rows) == 0 {
-			p.Linef("No record has this key.")
+			if result.Erased {
+				p.Linef("No record has this key.")
+			}
 			return
 		}
 		e.showPlaces(p)
-		if values == 0 {
+		if result.Erased {
 			p.Linef("The values are gone.")
 		}
 		if pending == 0 {
@@ -259,9 +326,11 @@ func (e *erasure) check() error {
 	})
 	switch {
 	case err != nil || values == 0:
-		return err
+		return cmp.Or(err, doubt)
 	case e.compaction.off:
 		return e.notCompacted()
+	case pending > 0 && e.foreign.Given():
+		return errors.New("the key has a value without a tombstone; to erase it, repeat the command without --check")
 	case pending > 0:
 		return advice.Errorf("the key has a value without a tombstone; erase it with %s", eraseLine(e.query))
 	}

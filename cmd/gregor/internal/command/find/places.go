@@ -7,6 +7,7 @@ import (
 	"encoding/hex"
 	"maps"
 	"slices"
+	"time"
 
 	"gregor/internal/problem/advice"
 	"gregor/internal/protocol"
@@ -17,8 +18,10 @@ type place struct {
 	value     *protocol.Record // the last record with a value, if any
 	tombstone *protocol.Record // the last tombstone that is sure to take effect, if any
 	values    int64
-	// named says that the key has the bytes that the user gave, or that a schema decodes it. Otherwise it is only shown alike.
-	named bool
+	// named says that the key has exactly the bytes or the decoded value that the user gave. Otherwise it is only
+	// shown alike.
+	named   bool
+	decoded *protocol.Decoded // nil unless a schema decodes the key
 }
 
 // last returns the record that decides the state of the key.
@@ -50,8 +53,17 @@ func (s *search) places(ctx context.Context, q protocol.SearchQuery) ([]*place, 
 		key       string
 	}
 	found := map[id]*place{}
+	name := newKeyName(q.Key)
+	if s.foreign != nil { // all records are read, because the brokers cannot tell which keys match
+		q.Key, q.KeyAsShown, q.EveryEncoding, q.Decode, q.Since = nil, false, false, false, time.UnixMilli(0)
+	}
 	err := s.walk(ctx, &q, func(records []protocol.Record) error {
 		for _, r := range records {
+			if s.foreign != nil {
+				if s.decodeKey(ctx, q.Topic, &r); !name.names(&r) {
+					continue
+				}
+			}
 			if r.Value.Null() && (r.Transaction == "aborted" || r.Transaction == "pending") {
 				continue
 			}
@@ -60,34 +72,43 @@ func (s *search) places(ctx context.Context, q protocol.SearchQuery) ([]*place, 
 				found[at] = new(place)
 			}
 			found[at].add(r)
-			if bytes.Equal(r.Key.Data, q.Key) || (r.DecodedKey != nil && r.DecodedKey.Schema != nil) {
-				found[at].named = true
-			}
+			found[at].named = found[at].named || name.names(&r)
+			found[at].decoded = cmp.Or(found[at].decoded, decodedKey(&r))
 		}
 		return nil
 	})
 	if err != nil {
 		return nil, err
 	}
-	all := slices.SortedFunc(maps.Values(found), func(a, b *place) int {
+	return slices.SortedFunc(maps.Values(found), func(a, b *place) int {
 		return cmp.Or(cmp.Compare(a.last().Partition, b.last().Partition), bytes.Compare(a.last().Key.Data, b.last().Key.Data))
-	})
-	// The text key "ab" and the byte that is shown as ab are two keys, and the exact one comes first.
-	if slices.ContainsFunc(all, func(p *place) bool { return p.named }) {
-		all = slices.DeleteFunc(all, func(p *place) bool { return !p.named })
+	}), nil
+}
+
+// byName divides places into those of the key that the user has named, and those of keys that are only shown like it.
+func byName(places []*place) (named, alike []*place) {
+	for _, p := range places {
+		if p.named {
+			named = append(named, p)
+		} else {
+			alike = append(alike, p)
+		}
 	}
-	return all, nil
+	return named, alike
 }
 
 // survivors returns the values that the tombstones of a key have missed, in other partitions or encodings, the newest
 // first. It warns of each.
 func (s *search) survivors(ctx context.Context, q protocol.SearchQuery) (values []protocol.Record, _ error) {
 	places, err := s.places(ctx, q)
+	if named, _ := byName(places); len(named) > 0 { // a key that is only shown alike is another key
+		places = named
+	}
 	for _, p := range places {
 		if p.hasValue() {
 			values = append(values, *p.value)
 			s.session.Warnf("a tombstone has missed the key's value at offset %d of partition %d; to erase that, use %s",
-				p.value.Offset, p.value.Partition, eraseLine(q))
+				p.value.Offset, p.value.Partition, p.eraseLine(q))
 		}
 	}
 	slices.SortStableFunc(values, func(a, b protocol.Record) int { return cmp.Compare(b.Timestamp, a.Timestamp) })
@@ -110,6 +131,14 @@ func (s *search) conclusion(
 		return values[:1], nil
 	}
 	return shown.lacking(values), nil
+}
+
+// eraseLine returns a command that erases the key of this place.
+func (p *place) eraseLine(q protocol.SearchQuery) advice.Line {
+	if !p.named {
+		q.Key, q.KeyAsShown = p.last().Key.Data, false
+	}
+	return eraseLine(q)
 }
 
 // eraseLine returns the command that erases the key of a query.

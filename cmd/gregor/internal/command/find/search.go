@@ -14,6 +14,7 @@ import (
 	"gregor/cmd/gregor/internal/term/terminal"
 	"gregor/internal/problem/advice"
 	"gregor/internal/protocol"
+	"gregor/internal/schema/schemaclient"
 	"gregor/internal/sockerr"
 )
 
@@ -35,11 +36,14 @@ type search struct {
 	session *admin.Session
 	ask     func(context.Context, protocol.SearchQuery) (protocol.Found, error)
 	out     *printer
+	// foreign, if set, decodes the keys for places instead of the brokers.
+	foreign *schemaclient.Resolver
 	count   int64 // 0 for all
 
 	bar     *terminal.ProgressBar
 	held    int64 // offsets behind open transactions, at most, in any step
 	notJSON bool  // some values could not be searched for fields
+	opaque  protocol.OpaqueKeys
 }
 
 func (s *search) run(ctx context.Context, q protocol.SearchQuery) error {
@@ -87,6 +91,9 @@ func (s *search) run(ctx context.Context, q protocol.SearchQuery) error {
 	if err := s.out.print(latest); err != nil {
 		return err
 	}
+	if s.opaque.Undecoded != "" {
+		s.session.Warnf("%s", uncompared(s.opaque))
+	}
 	if printed == 0 && latest == nil {
 		return s.none(ctx, q)
 	}
@@ -98,6 +105,11 @@ func (s *search) run(ctx context.Context, q protocol.SearchQuery) error {
 			terminal.Count(s.held, "offset"))
 	}
 	return s.out.complete()
+}
+
+// uncompared says that a key may have been overlooked.
+func uncompared(o protocol.OpaqueKeys) string {
+	return "some keys could not be compared, so name the key's bytes with --key-hex to be sure: " + o.Undecoded
 }
 
 // none returns ErrNone, unless a match is among the records that open transactions hold back. A topic with busy
@@ -143,6 +155,7 @@ func (s *search) walk(ctx context.Context, q *protocol.SearchQuery, each func([]
 		if err != nil && !errors.Is(err, kerr.ThrottlingQuotaExceeded) {
 			return err
 		}
+		s.opaque.Add(f.Opaque)
 		if s.held, s.notJSON = max(s.held, f.Held), s.notJSON || f.NotJSON; len(f.Records) > 0 {
 			err := each(f.Records)
 			if errors.Is(err, errEnough) {

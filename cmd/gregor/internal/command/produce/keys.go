@@ -18,7 +18,7 @@ import (
 	"gregor/internal/problem/advice"
 )
 
-// A sample has the last records of some partitions of each leader.
+// A sample has the last or the first records of some partitions of each leader.
 const (
 	samplePartitions = 12
 	sampleRecords    = 32
@@ -58,16 +58,21 @@ func (c *keyCheck) admit(r *kgo.Record) error {
 	chosen := settings.partitioner != keyhash.Default
 	if c.routing == nil {
 		sample := c.sample()
-		c.routing = new(sample.Route(settings.partitioner))
+		c.routing = new(sample.RouteByKey(settings.partitioner))
 		c.unknown = !chosen && c.sender.topic.partitions > 1 && sample.Partial && sample.Hash() == keyhash.Default
-		c.sender.hash.Store(&c.routing.Hash)
+		c.sender.routing.Store(c.routing)
 	}
+	deletes := tombstone && !chosen && c.sender.topic.compacted
 	switch splits := c.routing.Splits(r.Key); {
-	case tombstone && !chosen && c.routing.IsForeign(r.Key):
+	case deletes && c.routing.IsForeign(r.Key):
 		return c.refuse(r, keyhash.ForeignKey)
-	case tombstone && !chosen && splits:
+	case deletes && c.routing.Misses(r.Key):
 		return c.refuse(r, c.routing.Describe())
 	case c.warned:
+	case tombstone && !chosen && c.routing.IsForeign(r.Key):
+		c.warn(keyhash.ForeignKey)
+	case deletes && splits:
+		c.warn(c.routing.Describe() + "; gregor topic erase finds a key wherever it is")
 	case splits && c.routing.Fitting != keyhash.Default:
 		c.warn(c.routing.Describe() + "; send them with --partitioner " + string(c.routing.Fitting))
 	case splits:
@@ -109,22 +114,28 @@ func sampleKeys(ctx context.Context, client *kgo.Client, name string) *keyhash.S
 		}
 		led[p.Leader] = append(led[p.Leader], p.Partition)
 	}
-	var reads sync.WaitGroup
-	var adding sync.Mutex
-	for leader, partitions := range led {
-		reads.Go(func() {
-			source := fetch.Partition{Leader: client.Broker(int(leader)), Topic: name, TopicID: topic.TopicID, MaxBytes: sampleBytes}
-			complete := readLast(ctx, source, partitions, func(r *kgo.Record) {
+	read := func(oldest bool, add func(key []byte, partition int32, offset int64, tombstone bool)) {
+		var reads sync.WaitGroup
+		var adding sync.Mutex
+		for leader, partitions := range led {
+			reads.Go(func() {
+				source := fetch.Partition{Leader: client.Broker(int(leader)), Topic: name, TopicID: topic.TopicID, MaxBytes: sampleBytes}
+				complete := readEnd(ctx, source, partitions, oldest, func(r *kgo.Record) {
+					adding.Lock()
+					defer adding.Unlock()
+					add(r.Key, r.Partition, r.Offset, r.Value == nil)
+				})
 				adding.Lock()
 				defer adding.Unlock()
-				sample.Add(r.Key, r.Partition, r.Offset, r.Value == nil)
+				sample.Partial = sample.Partial || !complete
 			})
-			adding.Lock()
-			defer adding.Unlock()
-			sample.Partial = sample.Partial || !complete
-		})
+		}
+		reads.Wait()
 	}
-	reads.Wait()
+	read(false, sample.Add)
+	if sample.NeedsOldest() {
+		read(true, sample.AddOldest)
+	}
 	return sample
 }
 
@@ -134,7 +145,10 @@ func mayRead(operations int32) bool {
 	return operations == unknown || operations&(1<<kmsg.ACLOperationRead) != 0
 }
 
-func readLast(ctx context.Context, source fetch.Partition, partitions []int32, visit func(*kgo.Record)) (complete bool) {
+// readEnd reads the newest or the oldest records of some partitions.
+func readEnd(
+	ctx context.Context, source fetch.Partition, partitions []int32, oldest bool, visit func(*kgo.Record),
+) (complete bool) {
 	const earliest, latest = -2, -1
 	starts, ends := listOffsets(ctx, source, partitions, earliest), listOffsets(ctx, source, partitions, latest)
 	complete = len(starts) == len(partitions) && len(ends) == len(partitions)
@@ -145,7 +159,11 @@ func readLast(ctx context.Context, source fetch.Partition, partitions []int32, v
 		}
 		read++
 		source.Index = n
-		records, _, err := source.Read(ctx, max(starts[n], ends[n]-sampleRecords))
+		from := starts[n]
+		if !oldest {
+			from = max(from, ends[n]-sampleRecords)
+		}
+		records, _, err := source.Read(ctx, from)
 		complete = complete && err == nil
 		for _, r := range records {
 			visit(r)

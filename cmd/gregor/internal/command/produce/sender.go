@@ -31,7 +31,7 @@ type Sender struct {
 	client   *kgo.Client
 	settings Settings
 	topic    topicInfo
-	hash     atomic.Pointer[keyhash.Hash] // of keys; it may be replaced until the first key is sent
+	routing  atomic.Pointer[keyhash.Routing] // of keys; it may be replaced until the first key is sent
 
 	ctx      context.Context // ends with the first failure
 	fail     context.CancelCauseFunc
@@ -48,8 +48,8 @@ type Sender struct {
 // after an interrupt. The caller must call Close.
 func NewSender(ctx context.Context, cluster *connect.Options, settings Settings) (*Sender, error) {
 	s := &Sender{settings: settings, free: make(chan *chunk, chunkCount)}
-	s.hash.Store(&settings.partitioner)
-	opts, err := settings.clientOptions(func(key []byte, n int) int { return int(s.hash.Load().Partition(key, n)) })
+	s.routing.Store(&keyhash.Routing{Hash: settings.partitioner})
+	opts, err := settings.clientOptions(func(key []byte, n int) int { return int(s.routing.Load().Partition(key, n)) })
 	if err != nil {
 		return nil, err
 	}

@@ -36,9 +36,10 @@ func (s *Settings) AddFlags(c *cobra.Command) {
 	}
 }
 
-// ToPartitions returns the default settings for records that name their partitions.
+// ToPartitions returns the default settings for records that name their partitions, and do no harm if they are
+// written twice.
 func ToPartitions(topic string) Settings {
-	return Settings{Topic: topic, acks: "all", compression: "none", manualPartitions: true}
+	return Settings{Topic: topic, acks: "all", compression: "none", manualPartitions: true, NoIdempotence: true}
 }
 
 func (s *Settings) clientOptions(hasher kgo.PartitionerHasher) ([]kgo.Opt, error) {

@@ -29,6 +29,7 @@ type topicInfo struct {
 	partitions int
 	batchBytes int
 	oldFormat  bool // the message format is older than Kafka 0.11, and so has no producer IDs
+	compacted  bool
 	// retentionMs is the age of its own timestamp at which a record may be deleted, or -1 for none.
 	retentionMs int64
 	// withheld says that the cluster describes the settings to nobody.
@@ -60,6 +61,8 @@ func describeTopic(ctx context.Context, cluster *connect.Options, client *kgo.Cl
 			if n, err := strconv.Atoi(value); err == nil {
 				info.batchBytes = min(max(n, minBatchBytes), maxBatchBytes)
 			}
+		case "cleanup.policy":
+			info.compacted = strings.Contains(value, "compact")
 		case "message.format.version":
 			info.oldFormat = strings.HasPrefix(value, "0.") && !strings.HasPrefix(value, "0.11")
 		}
