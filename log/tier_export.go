@@ -1,6 +1,7 @@
 package log
 
 import (
+	"bytes"
 	"encoding/binary"
 	"errors"
 	"fmt"
@@ -53,11 +54,16 @@ type Export struct {
 	result Exported
 	err    error
 
-	first, sent, indexed     int64 // positions: first batch, next byte to return, last index entry
+	cut    []byte // the first batch without its trimmed records, or nil if it has none
+	unsent []byte // what Read has yet to return of the first batch, if that was read ahead
+
+	// These are positions in the file. first is where the copy would begin if the cut batch were stored there.
+	first, sent, indexed     int64 // first batch, next byte to return, last index entry
 	maxTimeOffset, timeEntry int64 // offset of the largest timestamp; the last indexed timestamp
 }
 
-// Export syncs and opens the rest of a closed segment, beginning with the batch that holds from.
+// Export syncs and opens the rest of a closed segment, beginning with the batch that holds from. That batch lacks
+// the records below the log start, even if the segment still has them.
 func (l *Log) Export(from int64) (*Export, error) {
 	slice, err := l.Fetch(FetchRequest{Offset: from, MaxBytes: math.MaxInt, Limit: ToLastStable, MinOne: true})
 	if err != nil {
@@ -79,8 +85,37 @@ func (l *Log) Export(from int64) (*Export, error) {
 			return nil, err
 		}
 	}
-	x.extent = Extent{Start: x.next, Next: x.limit, Bytes: x.scan.end - x.first}
+	x.extent = Extent{Start: x.next, Next: x.limit}
+	if start := min(from, l.StartOffset()); x.segment.base < start {
+		if err := x.cutFirstBatch(start); err != nil {
+			x.close()
+			return nil, err
+		}
+	}
+	x.extent.Bytes = x.scan.end - x.first
 	return x, nil
+}
+
+// cutFirstBatch leaves out the records below start. The log erases them only a while after a trim, and a copy is never
+// written again.
+func (x *Export) cutFirstBatch(start int64) error {
+	if err := x.nextBatch(); err != nil {
+		return noEOF(err)
+	}
+	stored := make([]byte, x.last.Size)
+	if _, err := io.ReadFull(x, stored); err != nil {
+		return err
+	}
+	x.unsent = stored
+	kept, cuts, _ := batch.CutBelow(stored, start) // a batch that cannot be decoded is copied as it is
+	if !cuts || len(kept) == 0 {
+		return nil
+	}
+	x.cut, x.unsent = kept, kept
+	x.first += int64(len(stored) - len(kept))
+	x.indexed = x.first
+	x.result.MaxTimestamp = entryAt(kept, 0).MaxTimestamp
+	return nil
 }
 
 // openFile opens a separate handle. Log.files ensures that the file name still belongs to the segment.
@@ -137,6 +172,8 @@ func (x *Export) Close() error {
 
 // Read implements io.Reader.
 func (x *Export) Read(p []byte) (n int, err error) {
+	n = copy(p, x.unsent)
+	x.unsent = x.unsent[n:]
 	for n < len(p) && x.err == nil {
 		if x.sent == x.scan.pos {
 			x.err = x.nextBatch()
@@ -190,7 +227,7 @@ func (x *Export) indexTime() {
 
 // Finish describes what was read, which must be everything. It fails if the segment has changed meanwhile.
 func (x *Export) Finish() (Exported, error) {
-	if x.sent < x.scan.end {
+	if x.sent < x.scan.end || len(x.unsent) > 0 {
 		return Exported{}, io.ErrUnexpectedEOF
 	}
 	l, err := x.segment.log, ErrSegmentChanged
@@ -222,9 +259,16 @@ func (x *Export) describe(list segments) error {
 		r.MaxTimestamp, err = x.segment.writtenMs()
 	}
 	if err == nil && x.next == x.limit {
-		r.LastBatchCRC, err = storedCRC(x.scan.file, x.last.pos)
+		r.LastBatchCRC, err = x.lastCRC()
 	}
 	return err
+}
+
+func (x *Export) lastCRC() (uint32, error) {
+	if int64(len(x.cut)) == x.extent.Bytes { // it is the only batch
+		return storedCRC(bytes.NewReader(x.cut), 0)
+	}
+	return storedCRC(x.scan.file, x.last.pos)
 }
 
 // HasBatch reports whether the batch that holds a local offset may be the one that had a checksum when it was exported.

@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"errors"
 	"io"
+	"reflect"
 	"testing"
 
 	"gregor/log/batch"
@@ -91,5 +92,27 @@ func TestExportNoticesATruncation(t *testing.T) {
 	must(t, errors.Join(err, l.TruncateTo(2)))
 	if _, err := x.Finish(); !errors.Is(err, ErrSegmentChanged) {
 		t.Errorf("finishing: %v", err)
+	}
+}
+
+// The copy is the same before and after the log has erased the records.
+func TestExportLeavesOutTrimmedRecords(t *testing.T) {
+	for _, sizes := range [][]int{{900}, {3000, 900, 3000, 10, 3000, 10}, {exportBuffer, 10, 10}} {
+		l, _ := closedSegment(t, sizes...)
+		must(t, l.MoveStart(1))
+		data, e, err := exportAll(l, 1)
+		must(t, err)
+		if has, err := l.HasBatch(l.EndOffset()-1, e.LastBatchCRC); !has {
+			t.Errorf("sizes %v: the last batch is taken for another one, error %v", sizes, err)
+		}
+		mustDropTrimmed(t, l)
+		file, err := vfs.ReadFile(l.fs, l.SegmentAt(1).segment.path(logExt), 1<<30)
+		must(t, err)
+		if !bytes.Equal(data, file) {
+			t.Errorf("sizes %v: the copy has %d bytes that differ from the %d that stay", sizes, len(data), len(file))
+		}
+		if _, want, err := exportAll(l, 1); err != nil || !reflect.DeepEqual(e, want) {
+			t.Errorf("sizes %v: the copy has %+v, but the erased segment %+v, error %v", sizes, e, want, err)
+		}
 	}
 }

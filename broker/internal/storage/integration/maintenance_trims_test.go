@@ -159,6 +159,23 @@ func TestTrimInsideABatchIsErasedEverywhere(t *testing.T) {
 	})
 }
 
+// The trim closes the segment, so its upload comes before the log has cut the batch.
+func TestTrimmedRecordsAreNotUploaded(t *testing.T) {
+	onVirtualTime(t, func(t testing.TB) {
+		s := newErasureSite(t, false)
+		s.cluster.CreateTopic("t", []int32{0, 1, 2}, tieredtest.TopicConfig()...)
+		b := s.cluster.WaitForISR("t", 0, 0, 1, 2)
+		produceValues(b, "t", batch.None, 0, markerOf("t"), "kept")
+		trimTo(b, "t", 1)
+		elapse(erasedAfterDeletion)
+		s.wantErased("five minutes after the trim", append([]string{s.store}, s.cluster.Dirs...), "t")
+		produceValues(b, "t", batch.None, 0, "local")
+		elapse(erasedAfterExpiry)
+		tieredtest.AwaitLocalStart(b, "t", 2)
+		wantSent(b, "t", "kept")
+	})
+}
+
 func TestTrimInsideARemoteBatchIsNotSent(t *testing.T) {
 	onVirtualTime(t, func(t testing.TB) {
 		s := newErasureSite(t, false)

@@ -38,12 +38,12 @@ func FindConflict(ctx context.Context, store objectstore.Store, sorted []*Manife
 			if EpochAt(a.Segment.LeaderEpochs, offset) != EpochAt(b.Segment.LeaderEpochs, offset) {
 				continue
 			}
-			inA, errA := batchID(ctx, store, a, offset)
-			inB, errB := batchID(ctx, store, b, offset)
+			inA, errA := findBatch(ctx, store, a, offset)
+			inB, errB := findBatch(ctx, store, b, offset)
 			if err := cmp.Or(Unreadable(errA, a.Segment.Name), Unreadable(errB, b.Segment.Name)); err != nil {
 				return nil, nil, err
 			}
-			if inA != inB && inA != "" && inB != "" {
+			if inA.contradicts(inB) {
 				return &a.Segment, &b.Segment, nil
 			}
 		}
@@ -51,30 +51,59 @@ func FindConflict(ctx context.Context, store objectstore.Store, sorted []*Manife
 	return nil, nil, nil
 }
 
-// batchID identifies the batch that holds an offset. It is empty if compaction had removed that.
-func batchID(ctx context.Context, store objectstore.Store, m *Manifest, offset int64) (string, error) {
+// batchID identifies a batch. It is zero for one that compaction had removed.
+type batchID struct {
+	header      string
+	first, last int64
+	// mayBeCut says that a trim may have removed records, so that other copies of the batch have other bytes.
+	mayBeCut bool
+}
+
+func (id batchID) contradicts(other batchID) bool {
+	switch {
+	case id.header == "" || other.header == "":
+		return false
+	case id.mayBeCut || other.mayBeCut:
+		return id.first != other.first || id.last != other.last
+	}
+	return id.header != other.header
+}
+
+// lacksRecords reports whether a batch may have had more records. A compressed set of an old format does not tell.
+func lacksRecords(e batch.Entry, header []byte) bool {
+	if e.Magic < 2 {
+		return e.Codec != batch.None
+	}
+	h, err := batch.ReadHeader(header)
+	return err == nil && h.Count <= h.LastDelta
+}
+
+// findBatch identifies the batch that holds an offset.
+func findBatch(ctx context.Context, store objectstore.Store, m *Manifest, offset int64) (id batchID, err error) {
 	body, err := m.OpenLog(ctx, store, 0, m.Size)
 	if err != nil {
-		return "", err
+		return id, err
 	}
 	defer body.Close()
 	in := bufio.NewReaderSize(body, 64<<10)
-	for {
+	for isFirst := true; ; isFirst = false {
 		header, errRead := in.Peek(batch.HeaderSize) // a message of an old format may be shorter
 		if len(header) == 0 && errRead == io.EOF {
-			return "", nil
+			return id, nil
 		}
 		e, err := batch.ReadEntry(header)
 		switch {
 		case err != nil || len(header) < batchIDBytes:
-			return "", cmp.Or(errRead, err)
+			return id, cmp.Or(errRead, err)
 		case e.BaseOffset > offset:
-			return "", nil
+			return id, nil
 		case e.LastOffset >= offset:
-			return string(header[:batchIDBytes]), nil
+			id = batchID{header: string(header[:batchIDBytes]), first: e.BaseOffset, last: e.LastOffset}
+			id.mayBeCut = isFirst && lacksRecords(e, header)
+			return id, nil
 		}
 		if _, err := in.Discard(e.Size); err != nil {
-			return "", err
+			return id, err
 		}
 	}
 }
