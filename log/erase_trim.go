@@ -34,7 +34,8 @@ type TrimmedSegment struct {
 	Certain bool
 	// TrimmedBytes is the size of its batches that lie wholly below the log start, and KeptBytes that of the others.
 	TrimmedBytes, KeptBytes int64
-	// NewestMs is the largest timestamp of the former, or -1.
+	// NewestMs is the largest timestamp of the former. If they have none, it is when the segment was begun, as far as
+	// that is known. The time of its file would not do, because later records keep changing that.
 	NewestMs int64
 }
 
@@ -77,6 +78,10 @@ func (s *segment) trimmed(start int64) (t TrimmedSegment, found bool, err error)
 		t.Certain = next < start
 	}
 	t.NewestMs, err = s.newestBelow(cut)
+	if err == nil && t.NewestMs < 0 {
+		t.NewestMs, err = s.writtenMs()
+		t.NewestMs = min(t.NewestMs, s.firstAppended.Load())
+	}
 	return t, true, err
 }
 
@@ -90,10 +95,11 @@ func (s *segment) firstRecord(from int64) (first int64, err error) {
 		if err != nil {
 			return false, fmt.Errorf("reading %s: %w", s.path(logExt), err)
 		}
-		var record batch.Record
-		if err = batch.Verify(b); err == nil {
-			err = reader.Reset(b, 0)
+		if err := batch.Verify(b); err != nil {
+			return false, s.corrupt(scan.at, err)
 		}
+		var record batch.Record
+		err = reader.Reset(b, 0)
 		if err == nil && reader.Next(&record) {
 			first = record.Offset
 			return false, nil

@@ -5,6 +5,7 @@ import (
 	"errors"
 	"slices"
 	"testing"
+	"time"
 
 	"gregor/log/batch"
 )
@@ -117,5 +118,32 @@ func TestPatchOfABatchThatWasCut(t *testing.T) {
 		if !slices.Equal(l.file(id, logExt), want) {
 			t.Errorf("at start %d, the patch has not restored the segment", start)
 		}
+	}
+}
+
+func TestDamageInACutBatchIsReportedForRepair(t *testing.T) {
+	l, _ := trimmedLog(t, 4)
+	mustDropTrimmed(t, l.Log)
+	l.flip(l.SegmentAt(4), logExt, 2*batch.HeaderSize+10, 1)
+	_, _, err := l.Trimmed()
+	if l.damage.suspicion.segment.Load() != l.SegmentAt(4).segment {
+		t.Errorf("the segment is not suspect after the error %v", err)
+	}
+}
+
+// A follower's segment is still written when the leader's retention passes its first records.
+func TestRecordsWithoutTimestampsHaveTheAgeOfTheirSegment(t *testing.T) {
+	o, clock := options(newFS(t)), newClock()
+	o.Now = clock.Now
+	l := mustOpen(t, o)
+	t.Cleanup(l.Abandon)
+	begun := clock.Now().UnixMilli()
+	for range 2 {
+		mustAppend(t, l, batchOf(t, 1, 10, noTime, batch.Options{}))
+		clock.advance(time.Hour)
+	}
+	must(t, errors.Join(l.Flush(), l.MoveStart(1)))
+	if s, found, err := l.Trimmed(); !found || s.NewestMs != begun {
+		t.Errorf("the segment was begun at %d, but is %+v, error %v", begun, s, err)
 	}
 }

@@ -289,7 +289,7 @@ func (m *Manager) leftToRetention(p *replica.Partition, s log.TrimmedSegment) bo
 	}
 	limits := Limits(conf)
 	_, older := p.Log.SizeBelow(s.Base)
-	expired := limits.Ms >= 0 && s.NewestMs >= 0 && m.now().UnixMilli()-s.NewestMs > limits.Ms
+	expired := limits.Ms >= 0 && m.now().UnixMilli()-s.NewestMs > limits.Ms
 	overSize := limits.Bytes >= 0 && p.Log.Size()-older-s.TrimmedBytes >= limits.Bytes
 	return expired || overSize
 }
