@@ -15,6 +15,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"gregor/internal/config"
 	"gregor/internal/protocol"
 	"gregor/internal/protocol/placement"
 	"gregor/internal/protocol/topickey"
@@ -156,7 +157,7 @@ func (t Trim) check(ctx context.Context, c Cluster) (warnings []string, err erro
 	}
 	// Trimming needs no right to read the settings.
 	settings, err := DescribeSettings(ctx, c, Target{}, kmsg.ConfigResourceTypeTopic, []string{topic},
-		policyKey, topickey.DeliverTo, topickey.RetentionGroups)
+		policyKey, topickey.DeliverTo, topickey.RetentionGroups, config.TieringKey)
 	if policy, ok := settings[topic][policyKey]; ok && !strings.Contains(policy.Value, "delete") {
 		return nil, errorf(kerr.PolicyViolation,
 			"topic %q has %s=%s; only a topic whose policy includes delete can be trimmed", topic, policyKey, policy.Value)
@@ -170,6 +171,10 @@ func (t Trim) check(ctx context.Context, c Cluster) (warnings []string, err erro
 	}
 	if groups := settings[topic][topickey.RetentionGroups].Value; groups != "" {
 		warnings = append(warnings, "Records that these groups have not finished are deleted too: "+groups+".")
+	}
+	if strings.EqualFold(settings[topic][config.TieringKey].Value, "true") {
+		warnings = append(warnings, "A segment that is already in tiered storage keeps its trimmed records there "+
+			"until a trim or retention passes the whole segment.")
 	}
 	return warnings, nil
 }

@@ -14,7 +14,7 @@ var (
 		Name: "archive_stalled", Impact: WorkStalled, Page: "reference/archive.md#when-the-archive-fails",
 	}
 
-	// RetentionStalled means that old segments cannot be deleted, or that trimmed records cannot be erased in time.
+	// RetentionStalled means that old segments cannot be deleted, or trimmed records cannot be erased in time.
 	// Symptom: disks.
 	// Fix: check the disk and its permissions, or end what the problem says that erasing waits for.
 	RetentionStalled = Kind{

@@ -65,3 +65,20 @@ func TestDeletionsNameTheCopiesThatStay(t *testing.T) {
 	clitest.Check(t, err)
 	clitest.Check(t, waittest.Equal(strings.Count(stderr, "The backup keeps"), 3)) // jobs, retries, dead letters
 }
+
+func TestTrimSaysWhatTieredStorageKeeps(t *testing.T) {
+	t.Parallel()
+	b := embedtest.StartBroker(t, "gregor.remote.url=file://"+t.TempDir())
+	topics := b.Command(topic.Command)
+	producer := b.Command(produce.Command)
+	producer.Stdin = "a\nb\n"
+	for name, tiered := range map[string]bool{"tiered": true, "local": false} {
+		topics.Output("create", name, "-p", "1", "--config", fmt.Sprint("remote.storage.enable=", tiered))
+		producer.Output(name)
+		stdout, stderr, err := topics.Run("trim", name, "--before", "1", "--dry-run")
+		clitest.Check(t, err)
+		if strings.Contains(stdout+stderr, "already in tiered storage") != tiered {
+			t.Errorf("the preview for topic %s is:\n%s%s", name, stdout, stderr)
+		}
+	}
+}
