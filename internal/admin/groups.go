@@ -13,7 +13,8 @@ func CheckGroupDeletion(queues []protocol.Queue, group string) error {
 	for _, q := range queues {
 		if group == protocol.ReplayGroup(q.Topic, q.Group) {
 			return errorf(kerr.PolicyViolation, "group %.250q records which dead letters of queue %q have been "+
-				"replayed, so it is deleted only with that queue; see %s", group, q.Topic, advice.Command("queue delete", advice.Operand(q.Topic)))
+				"replayed, so it is deleted only with that queue; see %s",
+				group, q.Topic, advice.Command("queue delete", advice.Operand(q.Topic)))
 		}
 	}
 	return nil

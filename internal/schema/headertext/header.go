@@ -59,15 +59,13 @@ func cutQuotedName(text string) (name, rest string, ok bool) {
 	return name, text[len(prefix):], true
 }
 
-// split cuts at the first "=" or ":", and leaves a name such as ce:id whole.
+// split cuts at the first "=" or ":", and leaves a name such as ce:id or http://example.com/claim whole.
 func split(text string) (name, value string, ok bool) {
 	name, value, ok = strings.Cut(text, "=")
-	// In url:http://x?a=b, the equals sign belongs to the value.
-	inValue := strings.Contains(name, "://")
 	switch {
 	case strings.Contains(name, ": "):
 		name, value, ok = strings.Cut(text, ": ")
-	case !ok || inValue:
+	case !ok:
 		name, value, ok = strings.Cut(text, ":")
 	case !strings.HasSuffix(name, " "):
 		return name, value, true

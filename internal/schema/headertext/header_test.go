@@ -11,7 +11,7 @@ func TestParse(t *testing.T) {
 		"trace=t-1": {"trace", "t-1"}, "trace: t-1": {"trace", "t-1"}, "trace:t-1": {"trace", "t-1"},
 		"trace = t-1": {"trace", "t-1"}, "trace : t-1": {"trace", "t-1"}, "pad= x ": {"pad", " x "},
 		"url=http://x": {"url", "http://x"}, "url: http://x?a=b": {"url", "http://x?a=b"},
-		"url:http://x?a=b": {"url", "http://x?a=b"}, "sum: YQ==": {"sum", "YQ=="}, "ce:x==": {"ce:x", "="}, "at:12:30": {"at", "12:30"},
+		"http://example.com/claim=x": {"http://example.com/claim", "x"}, "sum: YQ==": {"sum", "YQ=="}, "ce:x==": {"ce:x", "="}, "at:12:30": {"at", "12:30"},
 		"ce:id=7": {"ce:id", "7"}, "ce:id: 7": {"ce:id", "7"}, "ce:id=": {"ce:id", ""}, "a=b: c": {"a", "b: c"},
 		"e=": {"e", ""}, "e:": {"e", ""}, `j="x"`: {"j", `"x"`}, `"a" b: c`: {`"a" b`, "c"}, `"a=b": c`: {"a=b", "c"},
 		"n (hex): 00 04": {"n", "\x00\x04"}, "n (hex)=ff": {"n", "\xff"}, `e (quoted): "a\r\nb"`: {"e", "a\r\nb"},
