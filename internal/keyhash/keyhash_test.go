@@ -39,7 +39,8 @@ func TestWhatASampleShows(t *testing.T) {
 		"an empty topic":      {nil, 0, 6, Default, Java, Default, false, false},
 		"the same hash":       {[]Hash{Java}, 30, 6, Default, Java, Default, false, false},
 		"librdkafka":          {[]Hash{Librdkafka}, 30, 6, Default, Librdkafka, Default, false, false},
-		"few keys":            {[]Hash{Sarama}, 4, 6, Default, Java, Sarama, true, false},
+		"few keys":            {[]Hash{Sarama}, 3, 6, Default, Java, Sarama, true, false},
+		"just enough keys":    {[]Hash{Sarama}, 4, 6, Default, Sarama, Default, false, false},
 		"two hashes":          {[]Hash{Java, Sarama}, 30, 6, Default, Java, Sarama, true, true},
 		"two, and one chosen": {[]Hash{Java, Sarama}, 30, 6, Sarama, Sarama, Default, false, false},
 		"a wrong choice":      {[]Hash{Java}, 30, 6, Sarama, Sarama, Java, true, true},
@@ -94,7 +95,7 @@ func TestOneRecordDecidesOnlyForItsOwnKey(t *testing.T) {
 		key, s := fmt.Append(nil, "test-", n), Sample{Partitions: 3}
 		s.Add(key, Librdkafka.Partition(key, 3), 0, false)
 		r := s.RouteByKey(Default)
-		if r.Hash != Java || s.NeedsOldest() || r.Partition(key, 3) != Librdkafka.Partition(key, 3) || r.Splits(key) {
+		if r.Hash != Java || r.Partition(key, 3) != Librdkafka.Partition(key, 3) || r.Splits(key) {
 			t.Errorf("%s: got %+v", key, r)
 		}
 	}
@@ -130,6 +131,31 @@ func TestTheOldestRecordsCanKeepJavasHash(t *testing.T) {
 		}
 		if r.Hash != c.want || warns != c.warns {
 			t.Errorf("%s: got %s, and %t for a warning", name, r.Hash, warns)
+		}
+	}
+}
+
+func TestFewKeysCanShowTheHash(t *testing.T) {
+	for name, c := range map[string]struct{ partitions, recent, oldest int }{
+		"one busy key":   {3, 1, 90},
+		"six busy keys":  {3, 6, 90},
+		"two partitions": {2, 12, 0},
+		"a small topic":  {6, 8, 0},
+	} {
+		s := Sample{Partitions: c.partitions}
+		for n := range c.recent {
+			key := fmt.Append(nil, "u", n+1)
+			s.Add(key, Librdkafka.Partition(key, c.partitions), 1000, false)
+		}
+		if !s.NeedsOldest() {
+			t.Errorf("%s: the oldest records are not asked for", name)
+		}
+		for n := range c.oldest {
+			key := fmt.Append(nil, "old-", n)
+			s.AddOldest(key, Librdkafka.Partition(key, c.partitions), 0, false)
+		}
+		if got := s.Hash(); got != Librdkafka {
+			t.Errorf("%s: got %q", name, got)
 		}
 	}
 }

@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"fmt"
 	"maps"
+	"math"
 	"slices"
 	"unicode/utf8"
 )
@@ -11,6 +12,9 @@ import (
 // minMisplaced is the number of keys from which they say something about a topic's other keys. A few may have been
 // written to a partition by hand.
 const minMisplaced = 8
+
+// minOdds is how unlikely it must be that a hash fits fewer keys than that by chance.
+const minOdds = 500
 
 // Sample is the keys of some recent records of a topic, and of its oldest if NeedsOldest has asked for them.
 type Sample struct {
@@ -50,9 +54,11 @@ func (s *Sample) add(at placed, next state) {
 	}
 }
 
-// NeedsOldest reports whether the recent records speak for another hash than Java's. They may come from only one of the
-// topic's producers, so the oldest have to be heard too.
-func (s *Sample) NeedsOldest() bool { return cmp.Or(s.Hash(), Java) != Java }
+// NeedsOldest reports whether the recent records leave room for another hash than Java's. They may come from only one of
+// the topic's producers, or have only a few busy keys, so the oldest have to be heard too.
+func (s *Sample) NeedsOldest() bool {
+	return s.Partitions > 1 && len(s.seen) > 0 && cmp.Or(s.soleFit(false), s.soleFit(true)) != Java
+}
 
 // Hash returns the hash of the topic's producers, or Default if the sample does not show it. Values decide first,
 // because a tombstone that was sent with the wrong hash says nothing about those.
@@ -64,10 +70,12 @@ func (s *Sample) provenHash(withTombstones bool) Hash {
 	if best == Default || best == Java {
 		return best
 	}
-	var onlyBest, onlyJava, neither int
+	var both, onlyBest, onlyJava, neither int
 	for at, last := range s.seen {
 		switch fitsBest, fitsJava := s.fits(best, at), s.fits(Java, at); {
-		case last.tombstone && !withTombstones, fitsBest && fitsJava:
+		case last.tombstone && !withTombstones:
+		case fitsBest && fitsJava:
+			both++
 		case fitsBest:
 			onlyBest++
 		case fitsJava:
@@ -76,8 +84,10 @@ func (s *Sample) provenHash(withTombstones bool) Hash {
 			neither++
 		}
 	}
+	// A small topic has few keys to show. They suffice if a hash fits them all, and would hardly do so by chance.
+	fitsAll := onlyJava+neither == 0 && onlyBest > 1 && math.Pow(float64(s.Partitions), float64(both+onlyBest)) >= minOdds
 	switch {
-	case onlyBest < minMisplaced:
+	case onlyBest < minMisplaced && !fitsAll:
 		return Default
 	case onlyJava >= minMisplaced && onlyJava > 2*neither: // after partitions were added, it fits some keys by chance
 		return Java
@@ -89,26 +99,31 @@ func (s *Sample) fits(h Hash, at placed) bool {
 	return h.Partition([]byte(at.key), s.Partitions) == at.partition
 }
 
-// soleFit returns the hash that alone fits the recent keys. It allows for one in ten that was placed by hand.
+// soleFit returns the hash that fits the most recent keys, if no other fits as many. The oldest keys break a tie. It allows
+// for one key in ten that was placed by hand.
 func (s *Sample) soleFit(withTombstones bool) (best Hash) {
-	fits, keys := map[Hash]int{}, 0
+	recent, old, keys := map[Hash]int{}, map[Hash]int{}, 0
 	for at, last := range s.seen {
-		if last.old || last.tombstone && !withTombstones {
+		if last.tombstone && !withTombstones {
 			continue
 		}
-		keys++
+		fits := old
+		if !last.old {
+			fits = recent
+			keys++
+		}
 		for _, h := range All() {
 			if s.fits(h, at) {
 				fits[h]++
 			}
 		}
 	}
-	most := 0
+	most, mostOld := 0, 0
 	for _, h := range All() {
-		switch {
-		case fits[h] > most:
-			best, most = h, fits[h]
-		case fits[h] == most:
+		switch order := cmp.Or(cmp.Compare(recent[h], most), cmp.Compare(old[h], mostOld)); {
+		case order > 0:
+			best, most, mostOld = h, recent[h], old[h]
+		case order == 0:
 			best = Default
 		}
 	}
