@@ -123,17 +123,27 @@ func (l *Log) deletedSegments() (deleted []DeletedSegment) {
 	return deleted
 }
 
-// LastWrite returns when the log was last appended to, in Unix milliseconds of the broker's clock, or -1 if that is not
-// known. Until the first append, it is the time of the newest file with records that Open has found.
+// LastWrite returns when a leader last appended to the log, in Unix milliseconds, or -1 if that is not known. For
+// records that a follower has copied later, it goes by their timestamps. Until the first append, it goes by the newest
+// file with records that Open has found.
 func (l *Log) LastWrite() int64 { return l.lastWrite.Load() }
 
-func (list segments) lastModified() int64 {
+// copySlackMs is how much later than its newest record a file may be written without being taken for a later copy.
+const copySlackMs = 60_000
+
+// lastWrite returns the time of the newest file with records. In a cluster that may be the time of a copy, so there it
+// counts only if the timestamps of the records agree.
+func (list segments) lastWrite(inCluster bool) int64 {
 	for _, s := range slices.Backward(list) {
 		if s.size.Load() == 0 {
 			continue
 		}
-		if at, err := s.modified(); err == nil {
+		at, err := s.modified()
+		if err == nil && !inCluster {
 			return at
+		}
+		if newest := s.maxTime.Load(); err == nil && newest >= at-copySlackMs {
+			return min(at, newest)
 		}
 		break
 	}

@@ -61,7 +61,7 @@ func Open(o Options) (*Log, error) {
 		l.assertSettled()
 		l.mu.Unlock()
 	}
-	l.lastWrite.Store(l.list.Load().lastModified())
+	l.lastWrite.Store(l.list.Load().lastWrite(o.Replicated || l.earliest != nil)) // only a cluster has earliest
 	l.recovered.Store(true)
 	l.keepFileLimit()
 	return l, nil

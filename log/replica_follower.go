@@ -18,6 +18,8 @@ type Follower struct {
 	ofMirror bool // see MirrorWriter
 
 	expiredBelow atomic.Int64
+
+	appendedAt int64 // the time of the last append since SetHighWatermark, or 0; guarded by Log.mu
 }
 
 // ExpireProducersBelow takes the leader's Log.ProducersExpiredBelow, so that the batches which are then appended below
@@ -48,6 +50,11 @@ func (f *Follower) SetHighWatermark(leaders int64) error {
 	l.mu.Lock()
 	err, raised := f.check(), false
 	if err == nil {
+		// The leader is still waiting for these records, so they were written just now, whatever their timestamps.
+		if f.appendedAt != 0 && leaders < l.EndOffset() {
+			l.lastWrite.Store(f.appendedAt)
+		}
+		f.appendedAt = 0
 		l.flush.Lock()
 		raised = l.setLimit(min(leaders, l.EndOffset()))
 		l.flush.Unlock()
@@ -314,11 +321,12 @@ func (s *segment) planRun(b []byte, epochs epochList, now int64) (size int, _ ep
 // publishes the new end. Log.mu must be held.
 func (f *Follower) accountRun(s *segment, b []byte, now int64, mode syncMode) {
 	l, expiredBelow := f.log, f.expiredBelow.Load()
-	l.lastWrite.Store(now)
+	written := l.lastWrite.Load()
 	end := logPosition{segment: s.base, pos: s.size.Load()}
 	for at := 0; at < len(b); {
 		e := entryAt(b, at)
 		s.addToIndexes(end.pos, &e)
+		written = max(written, min(now, e.MaxTimestamp)) // a replica that catches up copies what was written long ago
 		// Stop at this batch: if the replica leads before it has caught up, later offsets get new records.
 		l.producers.ExpireBelow(min(expiredBelow, e.LastOffset+1))
 		if e.Magic == 2 {
@@ -328,6 +336,11 @@ func (f *Follower) accountRun(s *segment, b []byte, now int64, mode syncMode) {
 		end.offset, end.pos = e.LastOffset+1, end.pos+int64(e.Size)
 		l.noteBatchEnd(end)
 	}
+	if f.ofMirror {
+		written = now // this replica is the leader
+	}
+	l.lastWrite.Store(written)
+	f.appendedAt = now
 	l.publishProducers()
 	l.changed = true
 	l.snapshots.since += int64(len(b))

@@ -355,3 +355,26 @@ func TestTruncationEndsAClean(t *testing.T) {
 		t.Fatalf("%d batches are left, want 3", len(got))
 	}
 }
+
+func TestLastWriteIsNotTheTimeOfACopy(t *testing.T) {
+	o := options(newFS(t))
+	o.Replicated = true
+	l := mustOpen(t, o)
+	f := l.Follow(1)
+	mustFollow(t, f, leaders(t, 1, 0))
+	must(t, f.SetHighWatermark(3))
+	if got := l.LastWrite(); got < 1000 || got > 2000 {
+		t.Errorf("after catching up, the last write is at %d, want the time of the records", got)
+	}
+	mustFollow(t, f, leaders(t, 1, 3))
+	must(t, f.SetHighWatermark(3))
+	if got, want := l.LastWrite(), o.Now().UnixMilli(); got != want {
+		t.Errorf("after an uncommitted batch, the last write is at %d, want %d", got, want)
+	}
+	must(t, l.Close())
+	l = mustOpen(t, reopened(o, l, true))
+	defer l.Abandon()
+	if got := l.LastWrite(); got != noTime {
+		t.Errorf("after a restart, the last write is at %d, but the file may be a copy", got)
+	}
+}
