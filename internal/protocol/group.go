@@ -150,3 +150,13 @@ type RebalanceWait struct {
 	DurationMillis int64      `json:"duration_ms"`
 	Until          *time.Time `json:"until"` // when the coordinator gives up; nil for a wait that has ended
 }
+
+// OfflineCoordinators asks any broker which partitions of __consumer_offsets or __transaction_state have no leader.
+// Unlike Metadata it needs no right, because whoever lists groups or transactions must know that some are missing.
+const OfflineCoordinators Question[Subject, []OfflineCoordinator] = "coordinators.offline"
+
+// OfflineCoordinator is a partition without a leader.
+type OfflineCoordinator struct {
+	Partition int32   `json:"partition"`
+	Replicas  []int32 `json:"replicas"`
+}

@@ -1,6 +1,7 @@
 package command_test
 
 import (
+	"slices"
 	"strings"
 	"testing"
 
@@ -53,6 +54,8 @@ func TestAnOfflineCoordinatorIsNotTakenForOneWithoutGroups(t *testing.T) {
 	c := embedtest.StartCluster(t, func(_ int, config *broker.Config) {
 		config.Settings["offsets.topic.num.partitions"] = "3"
 		config.Settings["offsets.topic.replication.factor"] = "1"
+		config.Settings["authorizer.class.name"] = "org.apache.kafka.metadata.authorizer.StandardAuthorizer"
+		config.Settings["allow.everyone.if.no.acl.found"] = "true"
 	})
 	client, err := kgo.NewClient(kgo.SeedBrokers(c.Addrs[0]))
 	clitest.Check(t, err)
@@ -60,7 +63,26 @@ func TestAnOfflineCoordinatorIsNotTakenForOneWithoutGroups(t *testing.T) {
 	admin := kadm.NewClient(client)
 	waittest.For(t, func() bool { return admin.FindGroupCoordinators(t.Context(), "any").Ok() })
 	c.Stop(3)
-	waittest.For(t, func() bool { return inventory.CheckCoordinators(t.Context(), admin, inventory.GroupLog) != nil })
+	waittest.For(t, func() bool {
+		topics, err := admin.ListTopicsWithInternal(kadm.WithAuthorizedOps(t.Context()))
+		partitions := topics[inventory.GroupLog].Partitions.Sorted()
+		return err == nil && slices.ContainsFunc(partitions, func(p kadm.PartitionDetail) bool { return p.Leader < 0 })
+	})
+
+	// An ACL for somebody else hides the log from this user.
+	hide := kadm.NewACLs().Topics(inventory.GroupLog).ResourcePatternType(kadm.ACLPatternLiteral).
+		Allow("User:other").Operations(kadm.OpAll)
+	_, err = admin.CreateACLs(t.Context(), hide)
+	clitest.Check(t, err)
+	waittest.For(t, func() bool {
+		topics, err := admin.ListTopicsWithInternal(kadm.WithAuthorizedOps(t.Context()))
+		return err == nil && !topics.Has(inventory.GroupLog)
+	})
+	groups := clitest.Command{T: t, Build: group.Command, Flags: []string{"-b", c.Addrs[0]}}
+	if stdout, stderr, err := groups.Run("list"); err != nil || !strings.Contains(stderr, "some groups may be missing") {
+		t.Errorf("group list: got %q, %q, %v", stdout, stderr, err)
+	}
+	groups.Fails("a coordinator is offline", "describe", "any")
 
 	stdout, stderr, err := clitest.Command{T: t, Build: stats.Command, Flags: []string{"-b", c.Addrs[0]}}.Run("--format", "json")
 	if err != nil || !strings.Contains(stderr, "the number of groups is unknown") {

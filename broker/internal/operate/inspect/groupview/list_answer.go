@@ -188,12 +188,8 @@ func (s *Source) unavailable(errs map[int32]*kerr.Error) (all []Unavailable) {
 			add(live.Self, Offline, n)
 		}
 	}
-	if t := s.config.Catalog.ByName(replica.OffsetsTopic); t != nil {
-		for _, p := range t.Partitions() {
-			if _, isLive := live.Find(p.Leadership().Leader); !isLive && !p.Leadership().IsLeader {
-				add(replica.NoLeader, NoLeader, p.Index)
-			}
-		}
+	for _, p := range s.leaderless(replica.OffsetsTopic) {
+		add(replica.NoLeader, NoLeader, p.Partition)
 	}
 	return all
 }

@@ -28,6 +28,7 @@ func Register(registry *relay.Registry, s *Source, recorder *history.Recorder, j
 	})
 	relay.Answer(registry, askDescribe, s.describe)
 	relay.Answer(registry, askOffsets, s.groupStatus)
+	relay.Answer(registry, protocol.OfflineCoordinators, s.offlineCoordinators)
 	relay.AnswerWaiting(registry, protocol.LagStarts, s.lagStarts)
 }
 

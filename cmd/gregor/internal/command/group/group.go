@@ -74,7 +74,7 @@ type member struct {
 // find returns the named groups, or all, without members and offsets.
 func find(ctx context.Context, s *admin.Session, names []string) ([]*group, error) {
 	listed, err := s.Admin.ListGroups(ctx)
-	checkCoordinators := func() error { return inventory.CheckCoordinators(ctx, s.Admin, inventory.GroupLog) }
+	checkCoordinators := func() error { return inventory.CheckCoordinators(ctx, s, inventory.GroupLog) }
 	if len(names) == 0 {
 		if err != nil {
 			return nil, err

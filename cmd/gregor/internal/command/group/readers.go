@@ -18,7 +18,7 @@ type Reader struct {
 
 // Readers returns all groups that the user may list. It fails unless every one of them can be described.
 func Readers(ctx context.Context, s *admin.Session) (readers []Reader, err error) {
-	if err := inventory.CheckCoordinators(ctx, s.Admin, inventory.GroupLog); err != nil {
+	if err := inventory.CheckCoordinators(ctx, s, inventory.GroupLog); err != nil {
 		return nil, err
 	}
 	groups, err := load(ctx, s, nil)

@@ -11,6 +11,7 @@ import (
 
 	"gregor/cmd/gregor/internal/client/admin"
 	"gregor/cmd/gregor/internal/client/connect"
+	"gregor/cmd/gregor/internal/client/question"
 	"gregor/cmd/gregor/internal/term/terminal"
 	"gregor/cmd/gregor/internal/term/usage"
 	changes "gregor/internal/admin"
@@ -48,7 +49,7 @@ func resetCommand(s *admin.Session) *cobra.Command {
   gregor group reset workers --share --to start --topic jobs`,
 		Args:              usage.Args,
 		ValidArgsFunction: connect.FirstArg(s.Connection.CompleteGroups, cobra.ShellCompDirectiveNoFileComp),
-		RunE:              s.Run(o.run),
+		RunE:              question.Run(s, o.run),
 	}
 	admin.AddPositionFlag(c, &o.To, "to", "", "the next record to read")
 	c.Flags().Int64Var(&o.shift, "shift", 0, "move each committed offset by `N`; a negative number moves back")

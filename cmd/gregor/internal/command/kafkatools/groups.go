@@ -12,6 +12,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 
 	"gregor/cmd/gregor/internal/client/inventory"
+	"gregor/cmd/gregor/internal/client/question"
 	"gregor/cmd/gregor/internal/command/group"
 	"gregor/cmd/gregor/internal/term/terminal"
 	"gregor/cmd/gregor/internal/term/usage"
@@ -33,8 +34,9 @@ func (c *call) groups(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
+	c.ClientOptions = question.ClientOptions()
 	return c.connected(ctx, func(ctx context.Context) error {
-		listed, err := inventory.ListGroups(ctx, c.Admin)
+		listed, err := inventory.ListGroups(ctx, c.Session)
 		if err != nil {
 			return err
 		}

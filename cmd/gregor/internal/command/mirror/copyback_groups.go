@@ -30,7 +30,7 @@ func (b *copyBack) readGroups(ctx context.Context, pattern *string) error {
 	}
 	var listed kadm.ListedGroups
 	err = b.local.Do(ctx, "listing the groups", func(ctx context.Context) (err error) {
-		listed, err = inventory.ListGroups(ctx, b.local.Admin)
+		listed, err = inventory.ListGroups(ctx, b.Session)
 		return err
 	})
 	if err != nil {

@@ -73,7 +73,7 @@ func (d *deletion) find(ctx context.Context, topic string) (*removal, error) {
 	if len(list.Silent) > 0 {
 		return nil, fmt.Errorf("another queue may use the same topics, since %v; try again later", list.Silent[0])
 	}
-	if err := inventory.CheckCoordinators(ctx, d.Admin, inventory.GroupLog); err != nil {
+	if err := inventory.CheckCoordinators(ctx, d.Session, inventory.GroupLog); err != nil {
 		return nil, fmt.Errorf("another queue may use the same topics: %w", err)
 	}
 	if len(onTopic(list.Items, topic)) == 0 {

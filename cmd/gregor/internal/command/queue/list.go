@@ -117,7 +117,7 @@ func listQueues(ctx context.Context, s *admin.Session) (list protocol.Queues, er
 // warnOfMissing reports whether every group coordinator has had its part in a list.
 func warnOfMissing(ctx context.Context, s *admin.Session, list protocol.Queues) (complete bool) {
 	question.WarnOfSilent(s, list.Silent)
-	offline := inventory.CheckCoordinators(ctx, s.Admin, inventory.GroupLog)
+	offline := inventory.CheckCoordinators(ctx, s, inventory.GroupLog)
 	if offline != nil {
 		s.Warnf("some queues may be missing: %v", offline)
 	}

@@ -10,6 +10,7 @@ import (
 	"gregor/cmd/gregor/internal/client/admin"
 	"gregor/cmd/gregor/internal/client/connect"
 	"gregor/cmd/gregor/internal/client/inventory"
+	"gregor/cmd/gregor/internal/client/question"
 	"gregor/cmd/gregor/internal/term/terminal"
 	"gregor/cmd/gregor/internal/term/usage"
 )
@@ -32,7 +33,7 @@ func Command(streams terminal.Streams) *cobra.Command {
 	}
 	s := &stats{Session: admin.NewSession(c, streams)}
 	c.PersistentFlags().BoolVar(&s.internal, "internal", false, "include internal topics, such as __consumer_offsets")
-	c.RunE = s.Run(s.totals)
+	c.RunE = question.Run(s.Session, s.totals)
 	c.AddCommand(&cobra.Command{
 		Use:               "topics [TOPIC...]",
 		Short:             "Show the offsets and size of topics, the largest first",
@@ -91,7 +92,7 @@ func (s *stats) totals(ctx context.Context, _ []string) error {
 	}
 	ctx, cancel := s.BestEffort(ctx)
 	defer cancel()
-	if groups, err := inventory.ListGroups(ctx, s.Admin); err != nil {
+	if groups, err := inventory.ListGroups(ctx, s.Session); err != nil {
 		s.Warnf("the number of groups is unknown: %v", s.Connection.Explain(err))
 	} else {
 		t.Groups = new(len(groups))

@@ -45,7 +45,7 @@ start offset that txn list --hanging shows.`,
 }
 
 func abortOpen(ctx context.Context, s *admin.Session, id string) error {
-	shown, err := describeOne(ctx, s.Admin, id)
+	shown, err := describeOne(ctx, s, id)
 	if err != nil {
 		return err
 	}
@@ -63,7 +63,7 @@ func abortOpen(ctx context.Context, s *admin.Session, id string) error {
 		Question:     "Abort this transaction and fence its producer?",
 		Apply: func(ctx context.Context) error {
 			// Apache Kafka does not check this itself.
-			current, err := describeOne(ctx, s.Admin, id)
+			current, err := describeOne(ctx, s, id)
 			if err != nil {
 				return err
 			}
@@ -82,15 +82,15 @@ func abortOpen(ctx context.Context, s *admin.Session, id string) error {
 	})
 }
 
-func describeOne(ctx context.Context, client *kadm.Client, id string) (kadm.DescribedTransaction, error) {
+func describeOne(ctx context.Context, s *admin.Session, id string) (kadm.DescribedTransaction, error) {
 	// Listing first avoids a search for the coordinator, which would create the transaction log on a new cluster.
-	listed, err := listInStates(ctx, client, nil)
+	listed, err := listInStates(ctx, s, nil)
 	if _, ok := listed[id]; !ok {
 		hint := usage.SuggestOr(id, listed.TransactionalIDs(),
 			advice.Textf(" (%s shows the open transactions)", advice.Command("cluster txn list")))
 		return kadm.DescribedTransaction{}, cmp.Or(err, advice.Errorf("transactional ID %q does not exist%s", id, hint))
 	}
-	d, err := kadm.AnyE(client.DescribeTransactions(ctx, id))
+	d, err := kadm.AnyE(s.Admin.DescribeTransactions(ctx, id))
 	if err = cmp.Or(err, d.Err); err != nil {
 		return d, fmt.Errorf("transactional ID %q: %w", id, err)
 	}

@@ -71,7 +71,7 @@ func findHanging(ctx context.Context, s *admin.Session, partitions kadm.TopicsSe
 	if err != nil || len(before) == 0 {
 		return before, err
 	}
-	known, err := describeInStates(ctx, s.Admin, openStates())
+	known, err := describeInStates(ctx, s, openStates())
 	if err != nil {
 		return nil, err
 	}

@@ -92,7 +92,7 @@ times out.`,
 		if *all {
 			states = nil
 		}
-		described, err := describeInStates(ctx, s.Admin, states)
+		described, err := describeInStates(ctx, s, states)
 		if err != nil {
 			return err
 		}
@@ -112,7 +112,7 @@ func describeCommand(s *admin.Session) *cobra.Command {
 		Example:           "  gregor cluster txn describe payments-1",
 		Args:              usage.Args,
 		ValidArgsFunction: cobra.NoFileCompletions,
-		RunE: s.Run(func(ctx context.Context, args []string) error {
+		RunE: question.Run(s, func(ctx context.Context, args []string) error {
 			id := args[0]
 			described, err := s.Admin.DescribeTransactions(ctx, id)
 			switch err = cmp.Or(described[id].Err, err); {
@@ -129,18 +129,18 @@ func describeCommand(s *admin.Session) *cobra.Command {
 }
 
 // listInStates returns what it could list, and an error if that may be incomplete.
-func listInStates(ctx context.Context, client *kadm.Client, states []string) (kadm.ListedTransactions, error) {
-	listed, err := client.ListTransactions(ctx, nil, states)
-	return listed, cmp.Or(err, inventory.CheckCoordinators(ctx, client, inventory.TransactionLog))
+func listInStates(ctx context.Context, s *admin.Session, states []string) (kadm.ListedTransactions, error) {
+	listed, err := s.Admin.ListTransactions(ctx, nil, states)
+	return listed, cmp.Or(err, inventory.CheckCoordinators(ctx, s, inventory.TransactionLog))
 }
 
 // describeInStates describes the transactions in the given states, or all. It fails unless every coordinator responds.
-func describeInStates(ctx context.Context, client *kadm.Client, states []string) ([]kadm.DescribedTransaction, error) {
-	listed, err := listInStates(ctx, client, states)
+func describeInStates(ctx context.Context, s *admin.Session, states []string) ([]kadm.DescribedTransaction, error) {
+	listed, err := listInStates(ctx, s, states)
 	if err != nil || len(listed) == 0 {
 		return nil, err
 	}
-	described, err := client.DescribeTransactions(ctx, listed.TransactionalIDs()...)
+	described, err := s.Admin.DescribeTransactions(ctx, listed.TransactionalIDs()...)
 	for id, d := range described {
 		if errors.Is(d.Err, kerr.TransactionalIDNotFound) {
 			delete(described, id) // it has just expired
