@@ -35,7 +35,7 @@ func TestNamesAndBytes(t *testing.T) {
 		exchange(t, ExplainTopic), exchange(t, DescribeTiering), exchange(t, ExplainGroup), exchange(t, ExplainTxn),
 		exchange(t, Search), exchange(t, SearchFiltered), exchange(t, SearchEncodings),
 		exchange(t, Scrub), exchange(t, JudgeAccess),
-		exchange(t, ConfirmHanging), exchange(t, CompareCredentials),
+		exchange(t, ConfirmHanging), exchange(t, CompareCredentials), exchange(t, OfflineCoordinators),
 		exchange(t, DescribeBackup), exchange(t, VerifyBackup), exchange(t, RestoreTopic), exchange(t, ContinuesCluster),
 		exchange(t, PrepareDeletion), exchange(t, PreviewRetention),
 		exchange(t, DescribeMoves), exchange(t, OrderMoves),

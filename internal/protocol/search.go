@@ -107,6 +107,8 @@ type Found struct {
 	Partitions int   `json:"partitions"`          // of the topic
 	// NotJSON reports that this step or one before it could not look for fields in a value.
 	NotJSON bool `json:"not_json,omitempty"`
+	// Unordered reports that this step or one before it may have given a match before a newer one.
+	Unordered bool `json:"unordered,omitempty"`
 	// Opaque is set by a step that has compared keys as they are shown.
 	Opaque OpaqueKeys `json:"opaque_keys,omitzero"`
 }
@@ -128,6 +130,10 @@ func (o *OpaqueKeys) Add(more OpaqueKeys) {
 func UndecodedKey(key []byte, cause error) OpaqueKeys {
 	return OpaqueKeys{Undecoded: fmt.Sprintf("the one that begins with %.32x names a schema, but %.300v", key, cause)}
 }
+
+// WhyUnordered explains Found.Unordered to a user.
+const WhyUnordered = "the timestamps of a partition are out of order, or a quota or the broker's load has cut the " +
+	"search short"
 
 // Gaps names what could not be read. Its lists are never nil.
 type Gaps struct {

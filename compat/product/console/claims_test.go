@@ -175,6 +175,8 @@ func TestBrokersDown(t *testing.T) {
 	b.seeKeys(slices.DeleteFunc(all, func(r *kgo.Record) bool {
 		return metadata.Topics["orders"].Partitions[r.Partition].Leader == killed
 	}))
+	b.open("/topics/orders/delete")
+	b.see("Not known, in 3 partitions")
 	b.open("/transactions")
 	b.see("Some transactions may be missing")
 	b.miss("No open transactions")

@@ -4,10 +4,12 @@ import (
 	"testing"
 	"time"
 
+	"gregor/broker/internal/core/relay"
 	"gregor/broker/internal/operate/inspect/topicview"
 	"gregor/broker/internal/testkit/brokertest"
 	"gregor/broker/internal/testkit/kafkatest"
 	"gregor/broker/internal/testkit/webtest"
+	"gregor/internal/limits/quota"
 	"gregor/internal/schema/schemaclient"
 	"gregor/internal/testkit/waittest"
 )
@@ -47,6 +49,21 @@ func TestMarkersAndAbortedRecordsAreNotCountedAsRecords(t *testing.T) {
 	f.want(p.Write(12, "t", 0, "open"), 0)
 	f.Get("/topics/t").Want(200, "up to 11 records")
 	f.Get("/topics/t/trim?before=end").Want(200, "Up to 11 records to delete")
+}
+
+func TestOnlyWhatIsCheapIsCounted(t *testing.T) {
+	f := startRecordPages(t, 1)
+	f.writeLarge(6)
+	f.Get("/topics/t").Want(200, "up to 18 records")
+	f.Get("/topics/t/trim?before=end").Want(200, "Up to 18 records to delete")
+	f.Get("/topics/t/trim?before=3").Want(200, "<h2>3 records to delete")
+
+	// The first count would use up this quota for days.
+	f.kafka.SetQuota(relay.ConsoleClientID, quota.Consume, 1)
+	for range 3 {
+		f.Get("/topics/t/trim?before=6").Want(200, "<h2>6 records to delete")
+	}
+	f.Get(topicPath + "/records?limit=1").Want(200)
 }
 
 func TestLagCountsWhatAnOpenTransactionHoldsBack(t *testing.T) {

@@ -83,6 +83,34 @@ func TestTheNewestMatchesComeFirstAcrossPartitions(t *testing.T) {
 		Without("Older matches")
 }
 
+func TestASearchSaysWhenOldRecordsHoldBackNewerMatches(t *testing.T) {
+	const hour = 3_600_000
+	for _, late := range []string{"wanted", "other"} {
+		t.Run(late, func(t *testing.T) {
+			f := startRecordPages(t, 2)
+			for n := range int32(20) {
+				f.write(n%2, at(hour+int64(n)*2000, "wanted", fmt.Sprint(n)))
+			}
+			f.Get("/topics/t?key=wanted&limit=4").Want(200, "the newest first").Without("out of order")
+
+			want := 20
+			if late == "wanted" {
+				want++
+				f.write(1, at(1, late, "late"))
+			} else {
+				for range 3 {
+					f.write(1, at(1, late, strings.Repeat("x", 200_000)))
+				}
+			}
+			f.Get(topicPath+"/records?key=wanted&limit=4").Want(200, `"unordered":true`)
+			p := f.Get("/topics/t?key=wanted&limit=4").Want(200, "out of order").Without("the newest first")
+			f.follow(p, "More matches").Want(200, "out of order").Without("the newest first")
+			values := strings.Fields(f.walk("key=wanted&limit=4").values())
+			f.want([]int{len(values), len(slices.Compact(slices.Sorted(slices.Values(values))))}, []int{want, want})
+		})
+	}
+}
+
 // A step that ends early must not give a match while another partition may still have a newer one.
 func TestMatchesStayInOrderWhenStepsEndEarly(t *testing.T) {
 	f := startRecordPages(t, 3)

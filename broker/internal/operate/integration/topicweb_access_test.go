@@ -106,6 +106,8 @@ func TestTopicPagesInCluster(t *testing.T) {
 		}
 		here.SetLeader("b", 0, -1, 6)
 		f.want(f.list("").Items[0].Health, "offline")
+		f.Get("/topics/b/delete").Want(200, "Not known, in 1 partition").Without("0 B", "Up to")
+		f.Get("/topics/b").Want(200, "<dd>Not known</dd>").Without("up to")
 		f.says(f.explain("b", "").Summary[:1], "It has no leader")
 	})
 }

@@ -114,6 +114,7 @@ func TestTopicTrim(t *testing.T) {
 	topic.Fails("no partition 7", "trim", "orders", "--before", "end", "-p", "0,7", "--dry-run")
 	topic.Fails("in the future", "trim", "orders", "--before", "2206-01-01", "--dry-run")
 	topic.Prints("0 0 5 5", "trim", "orders", "--before", "end", "-p", "0", "-p", "1-", "--dry-run")
+	topic.Prints("This would delete 5 records", "trim", "orders", "--before", "end", "-p", "0", "--dry-run")
 	topic.Fails("partition", "trim", "orders", "--before", "end", "-p", "")
 	topic.Prints("0 0 1 5\nDeleted 1 record", "trim", "orders", "--before", "1", "-p", "0")
 	topic.Prints("0 1 3 5\n", "trim", "orders", "--before", "1970-01-04T00:00Z")

@@ -6,12 +6,36 @@ import (
 	"gregor/broker/internal/core/api"
 	"gregor/broker/internal/core/relay"
 	"gregor/broker/internal/operate/inspect/topicview"
+	"gregor/broker/internal/replication/replica"
 	"gregor/internal/protocol"
 )
 
-// countScanBytes is how much a broker reads to count records. Only reading tells them from the offsets of markers, of
-// aborted records and of compaction's gaps.
-const countScanBytes = 32 << 20
+// The most that a broker reads to count records. Only reading tells them from the offsets of markers, of aborted
+// records and of compaction's gaps. Nobody has asked for a count, so it must be too cheap to need a quota.
+const (
+	countScanBytes = 1 << 20
+	countOffsets   = 50_000
+)
+
+// countPartitions counts the matches of all partitions, or reads nothing if their sizes say that this is not cheap.
+func (s *scan) countPartitions(t *replica.Topic, partitions []progress) {
+	queue := s.openAll(t, partitions)
+	var offsets int64
+	var bytes float64
+	for _, p := range queue {
+		l, wanted := p.log.Log, p.at.Skips.Count(p.at.Readable.From, p.at.Next)
+		stored := p.at.Skips.Count(l.SegmentAt(l.LocalStart()).Base(), l.EndOffset())
+		offsets += wanted
+		bytes += float64(l.Size()) * float64(wanted) / float64(max(stored, 1))
+		if offsets > countOffsets || bytes > countScanBytes || p.log.IsRemote(p.at.Readable.From) {
+			s.exhausted = true
+			return
+		}
+	}
+	for _, p := range queue {
+		s.takeTurn(p.log, p.at, bestRank, wholeTurn())
+	}
+}
 
 // Count returns the number of records that a read_committed consumer gets from each partition of q. It leaves out the
 // partitions that it cannot count to their start, and all of them for a user who may not read the topic.
@@ -45,12 +69,17 @@ func Count(ctx context.Context, c relay.Caller, q protocol.CountQuery) (map[int3
 type TopicCount struct {
 	Records int64
 	Counted bool
+	// Unknown says that partitions are missing from Records, and from the topic's sizes.
+	Unknown bool
 }
 
 // CountTopic counts the records of a topic that is small enough.
 func CountTopic(ctx context.Context, c relay.Caller, t topicview.Detail) TopicCount {
+	if t.Offline > 0 || t.Health == topicview.Unknown || len(t.Silent) > 0 {
+		return TopicCount{Unknown: true}
+	}
 	offsets := TopicCount{Records: t.Records, Counted: t.Records == 0}
-	if t.Records == 0 || t.Bytes > countScanBytes || len(t.Silent) > 0 {
+	if t.Records == 0 || t.Records > countOffsets || t.Bytes > countScanBytes {
 		return offsets
 	}
 	q := protocol.CountQuery{Topic: t.Name, Below: make(map[int32]int64)}

@@ -29,6 +29,8 @@ import (
 const (
 	// maxReads is the number of pages and steps of tails that a broker reads at once.
 	maxReads = 8
+	// maxCounts is the number of counts that it takes at once. They have their own turns, so that they displace nothing.
+	maxCounts = 2
 	// slotWait is how long a step waits for its turn, and syncWait how long for acknowledged records to become
 	// readable. With stepTime, they stay below relay.GatherTimeout.
 	slotWait = 500 * time.Millisecond
@@ -53,6 +55,7 @@ type server struct {
 	Config
 	registry        *relay.Registry
 	reads, searches chan struct{}
+	counts          chan struct{}
 	readers         sync.Pool // of *committed.Reader
 	samples         keySamples
 }
@@ -62,6 +65,7 @@ func Register(registry *relay.Registry, c Config) {
 	s := &server{
 		Config: c, registry: registry,
 		reads:    make(chan struct{}, maxReads),
+		counts:   make(chan struct{}, maxCounts),
 		searches: make(chan struct{}, max(2, runtime.GOMAXPROCS(0)/4)),
 		readers:  sync.Pool{New: func() any { return new(committed.Reader) }},
 		samples:  keySamples{byTopic: lru.New[string, *keySample](maxSamples)},
@@ -146,7 +150,10 @@ func (s *server) step(ctx context.Context, req api.Request, in stepRequest) (ste
 		awaitAcknowledged(ctx, t, in.Partitions)
 	}
 	slots, what := s.reads, "reads"
-	if in.isSearch() {
+	switch {
+	case in.Count:
+		slots, what = s.counts, "counts"
+	case in.isSearch():
 		slots, what = s.searches, "searches"
 	}
 	select {
@@ -156,7 +163,7 @@ func (s *server) step(ctx context.Context, req api.Request, in stepRequest) (ste
 		return stepResult{}, kafkaerr.New(kerr.ThrottlingQuotaExceeded,
 			"broker %d is busy with %d other %s of records; try again", s.Cluster.Snapshot().Self, cap(slots), what)
 	}
-	if s.Quotas.Any(quota.Consume) {
+	if !in.Count && s.Quotas.Any(quota.Consume) {
 		window := s.Quotas.Window(quota.Consume, req.Principal.Name, req.ClientID)
 		in.ScanBytes = int64(min(float64(in.ScanBytes), window))
 	}
@@ -177,7 +184,9 @@ func (s *server) step(ctx context.Context, req api.Request, in stepRequest) (ste
 	if in.isSearch() {
 		s.SearchedBytes.Add(out.Bytes)
 	}
-	s.registry.ChargeFetch(req, out.Bytes)
+	if !in.Count {
+		s.registry.ChargeFetch(req, out.Bytes)
+	}
 	return out, nil // also if ctx has ended: a broker that stops is no reason to end a tail on another
 }
 

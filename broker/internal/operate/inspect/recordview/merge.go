@@ -26,6 +26,8 @@ type turn struct {
 	paused bool  // a limit of the turn or of the step has left a batch unread
 }
 
+func wholeTurn() turn { return turn{end: math.MaxInt64, rival: math.MaxInt64} }
+
 // pending is a partition that may have more matches for this step.
 type pending struct {
 	log       wholelog.Log
@@ -39,7 +41,8 @@ type pending struct {
 // next turn. If the step ends early, it keeps only the matches that no partition can precede any more, and returns the
 // rank up to which that is so. A partition is not read beyond a match that has to wait, so little is read twice.
 func (s *scan) mergePartitions(t *replica.Topic, partitions []progress) (frontier *int64, unordered bool) {
-	queue := s.openAll(t, partitions)
+	all := s.openAll(t, partitions)
+	queue := slices.Clone(all)
 	for len(queue) > 0 && !s.exhausted && s.selected.admits(queue[0].frontier) {
 		p := queue[0]
 		queue = queue[1:]
@@ -60,13 +63,43 @@ func (s *scan) mergePartitions(t *replica.Topic, partitions []progress) (frontie
 		queue = slices.Insert(queue, place, p)
 	}
 	if !s.exhausted || len(queue) == 0 {
-		return nil, false
+		return nil, s.isOutOfOrder(all, s.selected.cutoff)
 	}
 	if s.standsStill(partitions, queue[0].frontier) {
 		return nil, true
 	}
 	s.selected.dropAfter(queue[0].frontier)
-	return &queue[0].frontier, false
+	reached := queue[0].frontier
+	if s.selected.full() {
+		reached = min(reached, *s.selected.cutoff)
+	}
+	return &queue[0].frontier, s.isOutOfOrder(all, &reached)
+}
+
+// orderSlackMs is how far timestamps may be out of order without a word. Those of several producers always are.
+const orderSlackMs = 1000
+
+// isOutOfOrder reports whether an older timestamp in a partition holds back a newer one: that of a selected match, or
+// that of a record which is left to later steps although this one has reached an older rank. The partitions have been
+// read to their starts if reached is nil.
+func (s *scan) isOutOfOrder(partitions []*pending, reached *int64) bool {
+	for _, r := range s.selected.records {
+		if r.Rank-s.selected.rank(r.Timestamp, bestRank) > orderSlackMs {
+			return true
+		}
+	}
+	if reached == nil || *reached <= orderSlackMs {
+		return false
+	}
+	newer := math.MaxInt64 - (*reached - orderSlackMs) + 1
+	return slices.ContainsFunc(partitions, func(p *pending) bool {
+		next := max(p.at.Next, s.selected.dropped[p.at.Partition])
+		if next <= p.at.Readable.From {
+			return false
+		}
+		first, err := committed.Since(p.log.Log, newer, s.Isolation) // only locally, because a store would be slow
+		return err == nil && first < next
+	})
 }
 
 // openAll returns the partitions that have something to search, the newest first.
@@ -79,7 +112,7 @@ func (s *scan) openAll(t *replica.Topic, partitions []progress) (queue []*pendin
 		}
 		p := &pending{log: l, at: at, lastRank: bestRank, frontier: bestRank, turnBytes: firstTurnBytes}
 		// The first step reads no headers in advance, because one turn is all that most partitions need.
-		if from.Offset != atEnd {
+		if from.Offset != atEnd && !s.Count {
 			p.frontier = s.frontierOf(p)
 		}
 		queue = append(queue, p)

@@ -4,7 +4,6 @@ import (
 	"bytes"
 	"context"
 	"errors"
-	"math"
 	"slices"
 	"time"
 
@@ -66,12 +65,15 @@ func (server *server) runStep(
 		loading: loading, matcher: m, decoder: d, selected: newSelection(in),
 	}
 	out := stepResult{Partitions: make([]progress, len(in.Partitions))}
-	if in.isSearch() && !in.Latest && !in.Count {
+	switch {
+	case in.Count:
+		s.countPartitions(t, out.Partitions)
+	case in.isSearch() && !in.Latest:
 		out.Frontier, out.Unordered = s.mergePartitions(t, out.Partitions)
-	} else {
+	default:
 		for i, from := range in.Partitions {
 			if l, ok := s.openPartition(t, from, &out.Partitions[i]); ok {
-				s.takeTurn(l, &out.Partitions[i], bestRank, turn{rival: math.MaxInt64, end: math.MaxInt64})
+				s.takeTurn(l, &out.Partitions[i], bestRank, wholeTurn())
 			}
 		}
 	}

@@ -18,8 +18,11 @@ import (
 	"gregor/internal/protocol"
 )
 
-// notJSONMark ends Found.Next once NotJSON is set, so that the last step can still say it.
-const notJSONMark = "-"
+// These marks end Found.Next, in this order, once Unordered or NotJSON is set, so that the later steps can still say it.
+const (
+	unorderedMark = "u"
+	notJSONMark   = "-"
+)
 
 // Search takes one step of a search, in which each leader scans its partitions backward for at most a second. It ends
 // early with ctx.
@@ -34,8 +37,8 @@ func Search(ctx context.Context, c relay.Caller, q protocol.SearchQuery) (protoc
 	return searchStep(ctx, c, l, q)
 }
 
-// CountRest counts the matches that follow a step of a search, whose Next is in q.After. It takes one step, and reports
-// whether that has covered all of them.
+// CountRest counts the matches that follow a step of a search, whose Next is in q.After. It reads only what is cheap,
+// and reports whether that has covered all of them.
 func CountRest(ctx context.Context, c relay.Caller, q protocol.SearchQuery) (matches int64, all bool) {
 	l, err := layoutOf(ctx, c, q.Topic, toContinue)
 	if err != nil {
@@ -66,6 +69,7 @@ func searchStep(ctx context.Context, c relay.Caller, l layout, q protocol.Search
 	found := protocol.Found{Gaps: g.Gaps, Records: g.records, Held: g.held(), Bytes: g.bytes, Partitions: len(l.Leaders)}
 	found.Opaque = g.opaque
 	found.NotJSON = g.notJSON || strings.HasSuffix(q.After, notJSONMark)
+	found.Unordered = g.unordered || strings.HasSuffix(strings.TrimSuffix(q.After, notJSONMark), unorderedMark)
 	for _, p := range g.partitions {
 		found.Total += p.Skips.Count(p.Readable.From, p.Readable.To)
 		found.Remaining += p.Skips.Count(p.Readable.From, p.Next)
@@ -82,14 +86,14 @@ func searchStep(ctx context.Context, c relay.Caller, l layout, q protocol.Search
 		if found.Next = next.String(); in.Newer > 0 {
 			found.Next += "~" + strconv.FormatInt(in.Newer, 10)
 		}
+		if found.Unordered {
+			found.Next += unorderedMark
+		}
 		if found.NotJSON {
 			found.Next += notJSONMark
 		}
 	}
 	found.Summary = summarize(q, found)
-	if g.unordered {
-		found.Summary += " A quota or the broker's load has cut this step short, so newer matches may follow."
-	}
 	return found, nil
 }
 
@@ -113,7 +117,8 @@ func searchRequest(q protocol.SearchQuery, l layout) (stepRequest, error) {
 	if q.Latest {
 		in.Records = 1
 	}
-	positions, newer, hasNewer := strings.Cut(strings.TrimSuffix(q.After, notJSONMark), "~")
+	unmarked := strings.TrimSuffix(strings.TrimSuffix(q.After, notJSONMark), unorderedMark)
+	positions, newer, hasNewer := strings.Cut(unmarked, "~")
 	cursor, err := ParseCursor(positions)
 	if err == nil && hasNewer {
 		in.Newer, err = strconv.ParseInt(newer, 10, 64)
@@ -178,6 +183,9 @@ func summarize(q protocol.SearchQuery, f protocol.Found) string {
 	}
 	if f.Opaque.Undecoded != "" {
 		sentences = append(sentences, "Some keys could not be compared: "+f.Opaque.Undecoded+".")
+	}
+	if f.Unordered {
+		sentences = append(sentences, "Newer matches may come after older ones, because "+protocol.WhyUnordered+".")
 	}
 	if n := len(f.Unavailable); n > 0 {
 		sentences = append(sentences, prose.Count(n, "partition")+" could not be searched.")

@@ -116,6 +116,9 @@ func (in *stepRequest) check() error {
 		return kafkaerr.New(kerr.InvalidRequest, "a partition is named twice")
 	}
 	in.Bytes, in.ScanBytes = min(in.Bytes, MaxPageBytes), min(in.ScanBytes, maxScanBytes)
+	if in.Count {
+		in.ScanBytes = min(in.ScanBytes, countScanBytes)
+	}
 	return nil
 }
 
@@ -130,7 +133,8 @@ type stepResult struct {
 	Opaque *protocol.OpaqueKeys `json:",omitempty"`
 	// Frontier is the best rank that a match can have in what the step had no time to search.
 	Frontier *int64 `json:",omitempty"`
-	// Unordered says that the limits of the step were too small to compare the partitions.
+	// Unordered says that a match may come after an older one: the limits of the step were too small to compare the
+	// partitions, or the timestamps of one are out of order.
 	Unordered bool `json:",omitempty"`
 }
 

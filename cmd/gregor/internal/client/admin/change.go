@@ -43,6 +43,9 @@ func (s *Session) AddDryRunFlag(c *cobra.Command) {
 // DryRun has the effect of --dry-run.
 func (s *Session) DryRun() { s.dryRun = true }
 
+// IsDryRun reports whether the command is to change nothing.
+func (s *Session) IsDryRun() bool { return s.dryRun }
+
 // Destructive adds --dry-run and --yes to a command that calls Execute with a question, and returns the command.
 func (s *Session) Destructive(c *cobra.Command) *cobra.Command {
 	s.AddDryRunFlag(c)

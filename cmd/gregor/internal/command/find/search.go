@@ -44,6 +44,8 @@ type search struct {
 	held    int64 // offsets behind open transactions, at most, in any step
 	notJSON bool  // some values could not be searched for fields
 	opaque  protocol.OpaqueKeys
+
+	unordered bool // see protocol.Found
 }
 
 func (s *search) run(ctx context.Context, q protocol.SearchQuery) error {
@@ -96,6 +98,9 @@ func (s *search) run(ctx context.Context, q protocol.SearchQuery) error {
 	}
 	if printed == 0 && latest == nil {
 		return s.none(ctx, q)
+	}
+	if s.unordered && printed > 0 {
+		s.session.Warnf("these may not be the newest matches first, because %s", protocol.WhyUnordered)
 	}
 	if s.notJSON {
 		s.session.Warnf(notJSONWarning)
@@ -156,6 +161,7 @@ func (s *search) walk(ctx context.Context, q *protocol.SearchQuery, each func([]
 			return err
 		}
 		s.opaque.Add(f.Opaque)
+		s.unordered = s.unordered || f.Unordered
 		if s.held, s.notJSON = max(s.held, f.Held), s.notJSON || f.NotJSON; len(f.Records) > 0 {
 			err := each(f.Records)
 			if errors.Is(err, errEnough) {

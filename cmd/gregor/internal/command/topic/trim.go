@@ -61,7 +61,7 @@ func (o *trimming) run(ctx context.Context, args []string) error {
 	}
 	change := admin.NothingToChange()
 	if len(plan.Cuts) > 0 {
-		change = describeTrim(args[0], plan)
+		change = describeTrim(args[0], plan, o.IsDryRun())
 	}
 	change.Time = plan.Time
 	change.Apply = func(ctx context.Context) error {
@@ -98,7 +98,7 @@ func (o *trimming) countRecords(ctx context.Context, q protocol.CountQuery) (cou
 	return counts, err
 }
 
-func describeTrim(topic string, plan changes.TrimPlan) admin.Change {
+func describeTrim(topic string, plan changes.TrimPlan, dryRun bool) admin.Change {
 	var cuts []cut
 	for _, c := range plan.Cuts {
 		cuts = append(cuts, cut{topic, c.Partition, c.OldStart, c.NewStart, c.End})
@@ -110,6 +110,9 @@ func describeTrim(topic string, plan changes.TrimPlan) admin.Change {
 			p.Row("PARTITION", "OLD-START", "NEW-START", "END")
 			for _, c := range cuts {
 				p.Row(c.Partition, c.OldStart, c.NewStart, c.End)
+			}
+			if dryRun {
+				p.Linef("This would delete %s.", subject)
 			}
 		},
 		Warnings:     plan.Warnings,
