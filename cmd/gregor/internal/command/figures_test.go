@@ -1,21 +1,24 @@
 package command_test
 
 import (
-	"slices"
+	"errors"
 	"strings"
 	"testing"
 
 	"github.com/twmb/franz-go/pkg/kadm"
+	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"gregor/broker"
 	"gregor/cmd/gregor/internal/client/inventory"
+	"gregor/cmd/gregor/internal/client/question"
 	"gregor/cmd/gregor/internal/clitest"
 	"gregor/cmd/gregor/internal/clitest/embedtest"
 	"gregor/cmd/gregor/internal/command/group"
 	"gregor/cmd/gregor/internal/command/queue"
 	"gregor/cmd/gregor/internal/command/stats"
 	"gregor/cmd/gregor/internal/command/topic"
+	"gregor/internal/protocol"
 	"gregor/internal/testkit/waittest"
 )
 
@@ -54,30 +57,24 @@ func TestAnOfflineCoordinatorIsNotTakenForOneWithoutGroups(t *testing.T) {
 	c := embedtest.StartCluster(t, func(_ int, config *broker.Config) {
 		config.Settings["offsets.topic.num.partitions"] = "3"
 		config.Settings["offsets.topic.replication.factor"] = "1"
-		config.Settings["authorizer.class.name"] = "org.apache.kafka.metadata.authorizer.StandardAuthorizer"
-		config.Settings["allow.everyone.if.no.acl.found"] = "true"
 	})
-	client, err := kgo.NewClient(kgo.SeedBrokers(c.Addrs[0]))
+	client, err := kgo.NewClient(append(question.ClientOptions(), kgo.SeedBrokers(c.Addrs[0]))...)
 	clitest.Check(t, err)
 	defer client.Close()
 	admin := kadm.NewClient(client)
 	waittest.For(t, func() bool { return admin.FindGroupCoordinators(t.Context(), "any").Ok() })
 	c.Stop(3)
-	waittest.For(t, func() bool {
-		topics, err := admin.ListTopicsWithInternal(kadm.WithAuthorizedOps(t.Context()))
-		partitions := topics[inventory.GroupLog].Partitions.Sorted()
-		return err == nil && slices.ContainsFunc(partitions, func(p kadm.PartitionDetail) bool { return p.Leader < 0 })
-	})
+	// Most users may not describe the log, so the broker has to tell them without Metadata, and of nothing else.
+	var offline []protocol.OfflineCoordinator
+	ask := func(log string) error {
+		subject := protocol.Subject{Name: log}
+		return question.AskBroker(t.Context(), client.SeedBrokers()[0], protocol.OfflineCoordinators, subject, &offline)
+	}
+	waittest.For(t, func() bool { return ask(inventory.GroupLog) == nil && len(offline) == 1 })
+	if err := ask("orders"); !errors.Is(err, kerr.InvalidRequest) {
+		t.Errorf("asking about another topic: got %v, want a refusal", err)
+	}
 
-	// An ACL for somebody else hides the log from this user.
-	hide := kadm.NewACLs().Topics(inventory.GroupLog).ResourcePatternType(kadm.ACLPatternLiteral).
-		Allow("User:other").Operations(kadm.OpAll)
-	_, err = admin.CreateACLs(t.Context(), hide)
-	clitest.Check(t, err)
-	waittest.For(t, func() bool {
-		topics, err := admin.ListTopicsWithInternal(kadm.WithAuthorizedOps(t.Context()))
-		return err == nil && !topics.Has(inventory.GroupLog)
-	})
 	groups := clitest.Command{T: t, Build: group.Command, Flags: []string{"-b", c.Addrs[0]}}
 	if stdout, stderr, err := groups.Run("list"); err != nil || !strings.Contains(stderr, "some groups may be missing") {
 		t.Errorf("group list: got %q, %q, %v", stdout, stderr, err)

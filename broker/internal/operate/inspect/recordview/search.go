@@ -18,7 +18,7 @@ import (
 	"gregor/internal/protocol"
 )
 
-// These marks end Found.Next, in this order, once Unordered or NotJSON is set, so that the later steps can still say it.
+// These marks end Found.Next, in this order, once Unordered or NotJSON is set, so that later steps can still say it.
 const (
 	unorderedMark = "u"
 	notJSONMark   = "-"
