@@ -159,3 +159,17 @@ func TestFewKeysCanShowTheHash(t *testing.T) {
 		}
 	}
 }
+
+func TestOldestKeysThatFitByChanceDecideNothing(t *testing.T) {
+	for n := range 200 {
+		s, busy := Sample{Partitions: 3}, fmt.Append(nil, "busy-", n)
+		s.Add(busy, Java.Partition(busy, 3), 1000, false)
+		for i := range 90 {
+			key := fmt.Append(nil, "old-", n, "-", i)
+			s.AddOldest(key, Java.Partition(key, 2), 0, false)
+		}
+		if got := s.Route(Default).Hash; got != Java {
+			t.Errorf("%s: a topic of Java's that has gained a partition is taken for %s's", busy, got)
+		}
+	}
+}

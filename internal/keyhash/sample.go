@@ -71,9 +71,11 @@ func (s *Sample) provenHash(withTombstones bool) Hash {
 		return best
 	}
 	var both, onlyBest, onlyJava, neither int
+	oldestFit := s.fitsOldest(best)
 	for at, last := range s.seen {
 		switch fitsBest, fitsJava := s.fits(best, at), s.fits(Java, at); {
 		case last.tombstone && !withTombstones:
+		case fitsBest && last.old && !oldestFit:
 		case fitsBest && fitsJava:
 			both++
 		case fitsBest:
@@ -95,42 +97,53 @@ func (s *Sample) provenHash(withTombstones bool) Hash {
 	return best
 }
 
+// fitsOldest reports whether a hash fits nine in ten of the oldest keys. If it fits fewer, as after partitions were
+// added, that is chance and does not speak for it.
+func (s *Sample) fitsOldest(h Hash) bool {
+	fits, keys := 0, 0
+	for at, last := range s.seen {
+		if !last.old || last.tombstone {
+			continue
+		}
+		keys++
+		if s.fits(h, at) {
+			fits++
+		}
+	}
+	return keys > 0 && 10*fits >= 9*keys
+}
+
 func (s *Sample) fits(h Hash, at placed) bool {
 	return h.Partition([]byte(at.key), s.Partitions) == at.partition
 }
 
 // soleFit returns the hash that fits the most recent keys, if no other fits as many. The oldest keys break a tie. It allows
 // for one key in ten that was placed by hand.
-func (s *Sample) soleFit(withTombstones bool) (best Hash) {
-	recent, old, keys := map[Hash]int{}, map[Hash]int{}, 0
+func (s *Sample) soleFit(withTombstones bool) Hash {
+	fits, keys := map[Hash]int{}, 0
 	for at, last := range s.seen {
-		if last.tombstone && !withTombstones {
+		if last.old || (last.tombstone && !withTombstones) {
 			continue
 		}
-		fits := old
-		if !last.old {
-			fits = recent
-			keys++
-		}
+		keys++
 		for _, h := range All() {
 			if s.fits(h, at) {
 				fits[h]++
 			}
 		}
 	}
-	most, mostOld := 0, 0
-	for _, h := range All() {
-		switch order := cmp.Or(cmp.Compare(recent[h], most), cmp.Compare(old[h], mostOld)); {
-		case order > 0:
-			best, most, mostOld = h, recent[h], old[h]
-		case order == 0:
-			best = Default
-		}
+	most := 0
+	for _, n := range fits {
+		most = max(most, n)
 	}
-	if 10*most < 9*keys {
+	leading := slices.DeleteFunc(slices.Clone(All()), func(h Hash) bool { return fits[h] < most })
+	if len(leading) > 1 && keys > 0 {
+		leading = slices.DeleteFunc(leading, func(h Hash) bool { return !s.fitsOldest(h) })
+	}
+	if len(leading) != 1 || 10*most < 9*keys {
 		return Default
 	}
-	return best
+	return leading[0]
 }
 
 // Routing is the hash for a topic's new records, and how a Sample contradicts it.

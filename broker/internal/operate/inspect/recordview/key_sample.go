@@ -9,13 +9,15 @@ import (
 	"gregor/broker/internal/core/relay"
 	"gregor/internal/keyhash"
 	"gregor/internal/limits/lru"
-	"gregor/internal/protocol"
 )
 
 const (
-	sampleRecords   = 128
-	sampleKeyBytes  = 512
-	sampleScanBytes = 4 << 20
+	sampleRecords  = 128
+	sampleKeyBytes = 512
+	// Unless those records show Java's hash, the sample also has the newest partitionRecords of some partitions.
+	samplePartitions = 12
+	partitionRecords = 32
+	sampleScanBytes  = 4 << 20
 	// A sample is kept for sampleAge, so that a write seldom costs a read.
 	sampleAge  = 10 * time.Second
 	maxSamples = 128
@@ -88,12 +90,12 @@ func (s *server) sampleKeys(ctx context.Context, _ api.Request, topic string) (*
 
 func readKeys(ctx context.Context, c relay.Caller, l layout) (_ *keyhash.Sample, records int) {
 	keys := &keyhash.Sample{Partitions: len(l.Leaders)}
-	read := func(newest bool, add func(key []byte, partition int32, offset int64, tombstone bool)) {
-		source := protocol.Source{Topic: l.Topic, Uncommitted: true, Cut: sampleKeyBytes}
-		in, err := Query{Source: source, NewestFirst: newest, Limit: sampleRecords}.request(l)
+	read := func(q Query, add func(key []byte, partition int32, offset int64, tombstone bool)) {
+		q.Topic, q.Uncommitted, q.Cut = l.Topic, true, sampleKeyBytes
+		in, err := q.request(l)
 		var g gathered
 		if err == nil {
-			in.ScanBytes = sampleScanBytes
+			in.ScanBytes = sampleScanBytes * int64(q.Limit) / sampleRecords
 			g, err = gather(ctx, c, l, in)
 		}
 		keys.Partial = keys.Partial || err != nil || len(g.Unavailable) > 0
@@ -104,9 +106,17 @@ func readKeys(ctx context.Context, c relay.Caller, l layout) (_ *keyhash.Sample,
 			}
 		}
 	}
-	read(true, keys.Add)
+	read(Query{NewestFirst: true, Limit: sampleRecords}, keys.Add)
+	// One busy key may have all of those. A leader that does not answer is not waited for again.
+	for partition := range int32(min(len(l.Leaders), samplePartitions)) {
+		if keys.NeedsOldest() && !keys.Partial {
+			q := Query{NewestFirst: true, Limit: partitionRecords}
+			q.Partition = &partition
+			read(q, keys.Add)
+		}
+	}
 	if keys.NeedsOldest() {
-		read(false, keys.AddOldest)
+		read(Query{Limit: sampleRecords}, keys.AddOldest)
 	}
 	return keys, records
 }
