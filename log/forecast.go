@@ -124,8 +124,8 @@ func (l *Log) deletedSegments() (deleted []DeletedSegment) {
 }
 
 // LastWrite returns when a leader last appended to the log, in Unix milliseconds, or -1 if that is not known. For
-// records that a follower has copied later, it goes by their timestamps. Until the first append, it goes by the newest
-// file with records that Open has found.
+// records that a follower has copied later, it is known only if their timestamps are recent. Until the first append, it
+// goes by the newest file with records that Open has found.
 func (l *Log) LastWrite() int64 { return l.lastWrite.Load() }
 
 // copySlackMs is how much later than its newest record a file may be written without being taken for a later copy.

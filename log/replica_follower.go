@@ -326,7 +326,11 @@ func (f *Follower) accountRun(s *segment, b []byte, now int64, mode syncMode) {
 	for at := 0; at < len(b); {
 		e := entryAt(b, at)
 		s.addToIndexes(end.pos, &e)
-		written = max(written, min(now, e.MaxTimestamp)) // a replica that catches up copies what was written long ago
+		// A replica that catches up cannot tell an old write from a backfill of old timestamps.
+		written = min(now, e.MaxTimestamp)
+		if written < now-copySlackMs {
+			written = noTime
+		}
 		// Stop at this batch: if the replica leads before it has caught up, later offsets get new records.
 		l.producers.ExpireBelow(min(expiredBelow, e.LastOffset+1))
 		if e.Magic == 2 {

@@ -363,8 +363,8 @@ func TestLastWriteIsNotTheTimeOfACopy(t *testing.T) {
 	f := l.Follow(1)
 	mustFollow(t, f, leaders(t, 1, 0))
 	must(t, f.SetHighWatermark(3))
-	if got := l.LastWrite(); got < 1000 || got > 2000 {
-		t.Errorf("after catching up, the last write is at %d, want the time of the records", got)
+	if got := l.LastWrite(); got != noTime {
+		t.Errorf("after catching up, the last write is at %d, but the records may be old or a backfill", got)
 	}
 	mustFollow(t, f, leaders(t, 1, 3))
 	must(t, f.SetHighWatermark(3))
