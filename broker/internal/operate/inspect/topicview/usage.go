@@ -31,13 +31,21 @@ type Usage struct {
 	reported int32
 }
 
+// isUndated reports whether there are records of which nobody knows when they were written.
+func (u *Usage) isUndated() bool { return u.Records > 0 && u.LastWrite.IsZero() }
+
 func (u *Usage) add(more Usage) {
-	u.Records += more.Records
-	u.Bytes += more.Bytes
-	u.DiskBytes += more.DiskBytes
+	isUndated := u.isUndated() || more.isUndated()
 	if more.LastWrite.After(u.LastWrite) {
 		u.LastWrite = more.LastWrite
 	}
+	// The undated records may be newer, which matters unless the known write was just now.
+	if isUndated && time.Since(u.LastWrite) > time.Minute {
+		u.LastWrite = time.Time{}
+	}
+	u.Records += more.Records
+	u.Bytes += more.Bytes
+	u.DiskBytes += more.DiskBytes
 	u.Rates = u.Plus(more.Rates)
 	u.Offline += more.Offline
 	u.UnderMinISR += more.UnderMinISR
@@ -47,7 +55,6 @@ func (u *Usage) add(more Usage) {
 
 // usage returns this broker's share of a topic.
 func (l *local) usage(t *replica.Topic) (u Usage) {
-	newest := int64(-1)
 	for _, p := range t.Announced() {
 		if p.Log == nil {
 			continue
@@ -57,10 +64,8 @@ func (l *local) usage(t *replica.Topic) (u Usage) {
 		if !p.Leadership().IsLeader {
 			continue
 		}
-		u.reported++
-		u.Records += p.Log.Skips().Count(p.Log.StartOffset(), p.Log.HighWatermark())
-		u.Bytes += size
-		newest = max(newest, p.Log.LastWrite())
+		records := p.Log.Skips().Count(p.Log.StartOffset(), p.Log.HighWatermark())
+		u.add(Usage{Records: records, Bytes: size, LastWrite: timeOf(p.Log.LastWrite()), reported: 1})
 		if p.Log.Err() != nil {
 			u.Offline++
 		}
@@ -71,7 +76,7 @@ func (l *local) usage(t *replica.Topic) (u Usage) {
 			u.UnderReplicated++
 		}
 	}
-	u.LastWrite, u.Rates = timeOf(newest), l.History.Rates(t)
+	u.Rates = l.History.Rates(t)
 	return u
 }
 
