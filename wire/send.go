@@ -27,7 +27,8 @@ var errStream = errors.New("section could not be made")
 // errSlow says that the peer took nothing for the idle timeout.
 var errSlow = errors.New("peer takes no bytes")
 
-// errHoldsDeleted says that the peer took nothing for a stall window, while its response kept a deleted file on the disk.
+// errHoldsDeleted says that the peer took nothing for a stall window, while its response kept a deleted file on the
+// disk.
 var errHoldsDeleted = errors.New("took no bytes of a response whose segment has been deleted")
 
 // flush writes all answers that are ready and lets go of their sections.
@@ -230,8 +231,8 @@ func (c *conn) writeExpired(err error, progress bool, since *time.Time) error {
 	return c.nc.SetWriteDeadline(c.writeDeadline(*since, now))
 }
 
-// writeDeadline returns when a write that has been blocked since a time wakes up: when the peer's time is over, or after
-// a stall window, to look for deleted files.
+// writeDeadline returns when a write that has been blocked since a time wakes up: when the peer's time is over, or
+// after a stall window, to look for deleted files.
 func (c *conn) writeDeadline(since, now time.Time) time.Time {
 	return now.Add(min(since.Add(c.patience()).Sub(now), c.srv.stall))
 }

@@ -54,8 +54,8 @@ func (s *Sample) add(at placed, next state) {
 	}
 }
 
-// NeedsOldest reports whether the recent records leave room for another hash than Java's. They may come from only one of
-// the topic's producers, or have only a few busy keys, so the oldest have to be heard too.
+// NeedsOldest reports whether the recent records leave room for another hash than Java's. They may come from only one
+// of the topic's producers, or have only a few busy keys, so the oldest have to be heard too.
 func (s *Sample) NeedsOldest() bool {
 	return s.Partitions > 1 && len(s.seen) > 0 && cmp.Or(s.soleFit(false), s.soleFit(true)) != Java
 }
@@ -117,8 +117,8 @@ func (s *Sample) fits(h Hash, at placed) bool {
 	return h.Partition([]byte(at.key), s.Partitions) == at.partition
 }
 
-// soleFit returns the hash that fits the most recent keys, if no other fits as many. The oldest keys break a tie. It allows
-// for one key in ten that was placed by hand.
+// soleFit returns the hash that fits the most recent keys, if no other fits as many. The oldest keys break a tie. It
+// allows for one key in ten that was placed by hand.
 func (s *Sample) soleFit(withTombstones bool) Hash {
 	fits, keys := map[Hash]int{}, 0
 	for at, last := range s.seen {

@@ -36,8 +36,8 @@ type SearchQuery struct {
 	// KeyAsShown says that Key may have been copied from a command's output or from the console. If no record has these
 	// bytes as its key, the search goes on with the keys that are shown like them.
 	KeyAsShown bool `json:"key_as_shown,omitempty"`
-	// EveryEncoding makes KeyAsShown find the keys that any schema decodes to Key, also beside a key with those very bytes.
-	// That takes a scan.
+	// EveryEncoding makes KeyAsShown find the keys that any schema decodes to Key, also beside a key with those very
+	// bytes. That takes a scan.
 	EveryEncoding bool `json:"every_encoding,omitempty"`
 }
 

@@ -12,7 +12,8 @@ import (
 	"gregor/log/batch"
 )
 
-// maxErasedBytes is how much the backup may have beyond the damaged bytes, of records that a trim has erased from the log.
+// maxErasedBytes is how much the backup may have beyond the damaged bytes, of records that a trim has erased from the
+// log.
 const maxErasedBytes = 32 << 20
 
 // ReadDamaged returns the batches that the newest moment has for the offsets of some damage.

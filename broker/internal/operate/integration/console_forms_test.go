@@ -16,7 +16,8 @@ import (
 	"gregor/broker/internal/testkit/webtest"
 )
 
-// TestEveryFormIsCarriedOutOnce serves each route that a page can change something with, but with a handler that counts.
+// TestEveryFormIsCarriedOutOnce serves each route that a page can change something with, but with a handler that
+// counts.
 func TestEveryFormIsCarriedOutOnce(t *testing.T) {
 	t.Parallel()
 	var runs atomic.Int64

@@ -21,15 +21,15 @@ const (
 	keyWarningInterval = time.Hour
 )
 
-// samplePatience is how long keys wait for a target that cannot be read, as after a start or a change of leader. One that
-// is closed for consumers must not hold them for ever.
+// samplePatience is how long keys wait for a target that cannot be read, as after a start or a change of leader. One
+// that is closed for consumers must not hold them for ever.
 const samplePatience = 10 * time.Second
 
 // upgradeCheckInterval is how long the capabilities of the brokers are remembered, and how long reading them may take.
 const upgradeCheckInterval = 2 * time.Second
 
-// chooseHash gives a new round the hash of the target's other producers. It is stored with the round, because every leader
-// has to repeat that with the same batches.
+// chooseHash gives a new round the hash of the target's other producers. It is stored with the round, because every
+// leader has to repeat that with the same batches.
 func (s *session) chooseHash(ctx context.Context, in *intent) error {
 	if in.Aligned || in.Partitions < 2 {
 		return nil

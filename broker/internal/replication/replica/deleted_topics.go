@@ -13,8 +13,8 @@ import (
 	"gregor/log/logdir"
 )
 
-// A broker gets a tombstone for each deleted topic, since it may have been away, or keep a copy. It looks for them at its
-// start, when its tombstones or its logs change, and before it takes on another topic of the same name.
+// A broker gets a tombstone for each deleted topic, since it may have been away, or keep a copy. It looks for them at
+// its start, when its tombstones or its logs change, and before it takes on another topic of the same name.
 
 // UseTombstones makes the broker act on its tombstones in the metadata of a cluster. It must be called before Open.
 func (m *Manager) UseTombstones(tree meta.Tree) { m.tombstones = tree }

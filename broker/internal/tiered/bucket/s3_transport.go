@@ -56,7 +56,8 @@ func (t *trustingTransport) RoundTrip(r *http.Request) (*http.Response, error) {
 	return response, err
 }
 
-// errPlainNotFound is an outage. The library would make up NoSuchKey or NoSuchBucket for it, or take a deletion as done.
+// errPlainNotFound is an outage. The library would make up NoSuchKey or NoSuchBucket for it, or take a deletion as
+// done.
 var errPlainNotFound = errors.New("status 404 without an S3 error, as from a proxy whose store is down; " +
 	"if the store runs, check the endpoint in gregor.remote.url")
 

@@ -38,7 +38,8 @@ func (c *comparison) keepsBranches(r, w *node) *problem {
 }
 
 // isNextVersion reports whether the reader's alternative now is an edit of the writer's alternative before, and not
-// another kind of object in its place. The properties that all of the writer's alternatives have say nothing about that.
+// another kind of object in its place. The properties that all of the writer's alternatives have say nothing about
+// that.
 func (c *comparison) isNextVersion(now, before *node, written []*node) bool {
 	if now.rules == nil || before.rules == nil {
 		return true

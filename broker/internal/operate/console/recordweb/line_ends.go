@@ -19,8 +19,8 @@ func splitLines(text string) (lines []line) {
 	}
 }
 
-// restoreLineEnds undoes what a text area does to a stored text, which is to end all lines alike. A line that was not edited
-// gets its own end back, and any other that of the line in whose place it stands.
+// restoreLineEnds undoes what a text area does to a stored text, which is to end all lines alike. A line that was not
+// edited gets its own end back, and any other that of the line in whose place it stands.
 func restoreLineEnds(edited, stored string) string {
 	old := splitLines(stored)
 	old = old[:len(old)-1] // the last one has no end

@@ -56,8 +56,8 @@ func (t *Templates) Render(w http.ResponseWriter, r *web.Request, file string, p
 	return nil
 }
 
-// withOnceFields gives each form that is posted its web.OnceField, so that no template can forget it. Like withBasePath,
-// it cannot match the text of a client.
+// withOnceFields gives each form that is posted its web.OnceField, so that no template can forget it. Like
+// withBasePath, it cannot match the text of a client.
 func withOnceFields(page []byte) []byte {
 	parts := bytes.SplitAfter(page, []byte(` method="post"`))
 	if len(parts) == 1 {

@@ -34,8 +34,8 @@ func (t Target) routeBySample(ctx context.Context, timeout time.Duration) keyhas
 	return produce.SampleKeys(ctx, t.caller, t.Topic()).RouteByKey(chosen)
 }
 
-// firstSplit returns the index of the first record whose key may be in another partition, or -1. A user who may not read
-// the topic learns nothing about single keys.
+// firstSplit returns the index of the first record whose key may be in another partition, or -1. A user who may not
+// read the topic learns nothing about single keys.
 func (t Target) firstSplit(routing keyhash.Routing, records []NewRecord) int {
 	first := slices.IndexFunc(records, func(r NewRecord) bool { return isHashed(r) && routing.Splits(r.Key) })
 	switch {
@@ -47,8 +47,8 @@ func (t Target) firstSplit(routing keyhash.Routing, records []NewRecord) int {
 	return -1
 }
 
-// CheckRoute returns an error if the user has left the partition of a record to gregor, and the topic's records show that
-// it would miss the key's earlier ones. It is for a person, who can choose before the write.
+// CheckRoute returns an error if the user has left the partition of a record to gregor, and the topic's records show
+// that it would miss the key's earlier ones. It is for a person, who can choose before the write.
 func (t Target) CheckRoute(ctx context.Context, r NewRecord, timeout time.Duration) error {
 	if !isHashed(r) || t.Partitioner != keyhash.Default || !t.mayRead() {
 		return nil

@@ -11,8 +11,8 @@ import (
 )
 
 // A search with KeyAsShown first looks for the exact bytes, so that it uses the index and never mixes a key with similar
-// ones. A second pass follows only if that finds nothing, and it is the only pass if schemas may have given the key several
-// encodings. These prefixes of Found.Next say how far it has come.
+// ones. A second pass follows only if that finds nothing, and it is the only pass if schemas may have given the key
+// several encodings. These prefixes of Found.Next say how far it has come.
 const (
 	nothingYet = "none:"
 	hexPass    = "hex:"

@@ -137,7 +137,8 @@ func overridesAfter(t *replica.Topic, change protocol.RetentionChange) (override
 	return overrides, changed
 }
 
-// addPreview adds one partition. Finding the older records that stay reads from the disk, so it is done only on request.
+// addPreview adds one partition. Finding the older records that stay reads from the disk, so it is done only on
+// request.
 func (l *local) addPreview(
 	e *protocol.RetentionEffect, p *replica.Partition, preview maintenance.Preview, older bool,
 ) retentionBounds {

@@ -125,8 +125,8 @@ func describeMismatches(found []Mismatch) advice.Text {
 	return advice.Textf("%s; change it with %s", text, advice.Join(commands, " and "))
 }
 
-// Outcome is connect.Options.Outcome for a request that creates or grows a topic. Another client may have done that while
-// the request was lost, so it has succeeded only if the topic is as it was planned.
+// Outcome is connect.Options.Outcome for a request that creates or grows a topic. Another client may have done that
+// while the request was lost, so it has succeeded only if the topic is as it was planned.
 func (s *Session) Outcome(ctx context.Context, key kmsg.Key, planned changes.NewTopic, err error) error {
 	if err == nil || s.Connection.Outcome(key, err) != nil {
 		return err

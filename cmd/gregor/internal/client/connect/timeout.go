@@ -44,7 +44,8 @@ func (o *Options) IsThrottled() bool {
 	return remaining > 0
 }
 
-// WithTimeout returns a context that ends after --timeout. Time for which a broker throttles the command does not count.
+// WithTimeout returns a context that ends after --timeout. Time for which a broker throttles the command does not
+// count.
 func (o *Options) WithTimeout(parent context.Context) (context.Context, context.CancelFunc) {
 	return o.throttles.withTimeout(parent, o.Timeout)
 }
