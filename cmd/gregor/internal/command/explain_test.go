@@ -57,14 +57,19 @@ func TestExplainNamesAreEscaped(t *testing.T) {
 
 func TestExplainTopic(t *testing.T) {
 	b := embedtest.StartBroker(t)
-	b.CreateTopic("orders", 2)
+	b.CreateTopic("orders", 3)
 	beginTransaction(t, b, "payments")
 	explain := b.Command(explain.Command)
 	explain.Prints("PARTITION LEADER SIZE SEGMENTS OUTLOOK\n0 0 68B 1 The oldest", "topic", "orders")
+	explain.Prints("1 There are no records.\n2 0 0B 1 As in partition 1.\n", "topic", "orders")
+	b.CreateTopic("idle", 3)
+	if out := explain.Output("topic", "idle"); strings.Count(out, "There are no records.") != 1 {
+		t.Errorf("the rows repeat the summary:\n%s", out)
+	}
 	explain.Prints("gregor cluster txn abort payments -b "+explain.Flags[1], "topic", "orders")
 	explain.Prints("BASE-OFFSET SIZE WHY\n0 ", "topic", "orders", "--partition", "0")
 	explain.Fails("did you mean orders?", "topic", "order")
-	explain.Fails("partition 2", "topic", "orders", "-p", "2")
+	explain.Fails("partition 3", "topic", "orders", "-p", "3")
 	explain.Fails("-1", "topic", "orders", "-p", "-1")
 	checkJSON(t, explain.Output("topic", "orders", "--format", "json"))
 }

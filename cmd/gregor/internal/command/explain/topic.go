@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"context"
 	"errors"
+	"fmt"
 	"slices"
 
 	"github.com/spf13/cobra"
@@ -60,18 +61,23 @@ func showTopic(p *terminal.Page, e protocol.TopicExplanation) {
 }
 
 func showPartitions(p *terminal.Page, e protocol.TopicExplanation) {
-	header(p, "PARTITION", "LEADER", "SIZE", "SEGMENTS", "OUTLOOK")
+	outlooks := outlooksOf(e.Partitions)
+	columns := 4
+	if len(outlooks) > 0 {
+		columns++
+	}
+	header(p, []any{"PARTITION", "LEADER", "SIZE", "SEGMENTS", "OUTLOOK"}[:columns]...)
 	for _, one := range e.Partitions {
-		outlook := cmp.Or(slices.Concat(one.Warnings, one.Summary)...)
+		outlook := outlooks[one.Partition]
 		if len(one.Segments) == 0 { // the leader has not answered
-			p.Row(one.Partition, one.Leader, nil, nil, outlook)
+			p.Row([]any{one.Partition, one.Leader, nil, nil, outlook}[:columns]...)
 			continue
 		}
 		segments := 0
 		for _, s := range one.Segments {
 			segments += s.Count
 		}
-		p.Row(one.Partition, one.Leader, inventory.Size(one.Bytes), segments, outlook)
+		p.Row([]any{one.Partition, one.Leader, inventory.Size(one.Bytes), segments, outlook}[:columns]...)
 	}
 	if e.Omitted.Partitions > 0 {
 		p.Linef("and %s with %s", terminal.Count(e.Omitted.Partitions, "smaller partition"),
@@ -79,6 +85,24 @@ func showPartitions(p *terminal.Page, e protocol.TopicExplanation) {
 	}
 	p.Linef("")
 	p.Linef("Add --partition to see why each segment is kept.")
+}
+
+// outlooksOf returns what happens next in each partition, and says each sentence once. It is empty if all partitions
+// are alike, because the summary has said that sentence.
+func outlooksOf(partitions []protocol.PartitionPlan) map[int32]string {
+	outlooks, saidBy := map[int32]string{}, map[string]int32{}
+	for _, one := range partitions {
+		text := cmp.Or(slices.Concat(one.Warnings, one.Summary)...)
+		if first, said := saidBy[text]; !said {
+			saidBy[text], outlooks[one.Partition] = one.Partition, text
+		} else if text != "" {
+			outlooks[one.Partition] = fmt.Sprintf("As in partition %d.", first)
+		}
+	}
+	if len(saidBy) == 1 {
+		return nil
+	}
+	return outlooks
 }
 
 func showSegments(p *terminal.Page, plan protocol.PartitionPlan) {
