@@ -1,8 +1,10 @@
 package cluster
 
 import (
+	"cmp"
 	"context"
 	"fmt"
+	"maps"
 	"slices"
 	"strings"
 
@@ -13,6 +15,8 @@ import (
 	"gregor/cmd/gregor/internal/client/topology"
 	"gregor/cmd/gregor/internal/term/terminal"
 	"gregor/cmd/gregor/internal/term/usage"
+	"gregor/internal/config/systemtopic"
+	"gregor/internal/protocol/placement"
 )
 
 // Command returns "gregor cluster".
@@ -46,25 +50,59 @@ func selectTopics(
 // shownRows is how many partitions a table lists. JSON has all of them.
 const shownRows = 20
 
-// showRows prints a row for each of the first items, and says how many it has left out.
-func showRows[T any](p *terminal.Page, items []T, row func(T)) {
-	for _, item := range items[:min(len(items), shownRows)] {
+// shown returns the items that get a row, and counts the others by topic. If not all fit, the topics take turns, and the
+// internal ones come last, so that no topic hides another.
+func shown[T any](items []T, id func(T) placement.ID) (rows []T, left map[string]int) {
+	turns, taken := make([]int, len(items)), map[string]int{}
+	order := make([]int, len(items))
+	for i, item := range items {
+		topic := id(item).Topic
+		if taken[topic] == 0 && systemtopic.IsInternal(topic) {
+			taken[topic] = len(items)
+		}
+		order[i], turns[i] = i, taken[topic]
+		taken[topic]++
+	}
+	slices.SortStableFunc(order, func(a, b int) int { return cmp.Compare(turns[a], turns[b]) })
+	fitting := min(len(items), shownRows)
+	for _, i := range slices.Sorted(slices.Values(order[:fitting])) {
+		rows = append(rows, items[i])
+	}
+	left = map[string]int{}
+	for _, i := range order[fitting:] {
+		left[id(items[i]).Topic]++
+	}
+	return rows, left
+}
+
+// showRows prints a row for each item that is shown, and says what it has left out.
+func showRows[T any](p *terminal.Page, items []T, id func(T) placement.ID, row func(T)) {
+	rows, left := shown(items, id)
+	for _, item := range rows {
 		row(item)
 	}
-	if len(items) > shownRows {
-		p.Linef("and %d more; --format json lists all", len(items)-shownRows)
+	var own, internal []string
+	for _, topic := range slices.Sorted(maps.Keys(left)) {
+		if count := fmt.Sprintf("%d of %s", left[topic], topic); systemtopic.IsInternal(topic) {
+			internal = append(internal, count)
+		} else {
+			own = append(own, count)
+		}
+	}
+	if len(left) > 0 {
+		p.Linef("and %d more (%s); --format json lists all", len(items)-len(rows), list(append(own, internal...)))
 	}
 }
 
 // list names a few items in a sentence.
 func list[T any](items []T) string {
-	const shown = 5
+	const named = 5
 	var names []string
-	for _, item := range items[:min(len(items), shown)] {
+	for _, item := range items[:min(len(items), named)] {
 		names = append(names, fmt.Sprint(item))
 	}
-	if len(items) > shown {
-		return fmt.Sprintf("%s and %d more", strings.Join(names, ", "), len(items)-shown)
+	if len(items) > named {
+		return fmt.Sprintf("%s and %d more", strings.Join(names, ", "), len(items)-named)
 	}
 	return strings.Join(names, ", ")
 }

@@ -13,6 +13,7 @@ import (
 	"gregor/cmd/gregor/internal/term/terminal"
 	changes "gregor/internal/admin"
 	"gregor/internal/problem/advice"
+	"gregor/internal/protocol/placement"
 )
 
 const drainDirHelp = `
@@ -49,7 +50,9 @@ func (m *mover) drainDir(ctx context.Context, ids []int32, dir string) error {
 func showDirMoves(p *terminal.Page, moves []reassign.DirMove) {
 	if len(moves) > 0 {
 		p.Row("PARTITION", "TO", "COPY")
-		showRows(p, moves, func(m reassign.DirMove) { p.Row(m.ID, m.To, inventory.Size(m.Bytes)) })
+		showRows(p, moves, func(m reassign.DirMove) placement.ID { return m.ID }, func(m reassign.DirMove) {
+			p.Row(m.ID, m.To, inventory.Size(m.Bytes))
+		})
 		p.Linef("")
 	}
 	var bytes inventory.Size

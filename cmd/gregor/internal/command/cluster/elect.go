@@ -124,7 +124,9 @@ func electionChange(s *admin.Session, how kadm.ElectLeadersHow, elections []elec
 		Plan: elections,
 		Show: func(p *terminal.Page) {
 			p.Row("PARTITION", "REPLICAS", "ISR", "LEADER", "NEW")
-			showRows(p, elections, func(e election) { p.Row(e.ID, e.Replicas, e.ISR, e.Leader, e.NewLeader) })
+			showRows(p, elections, func(e election) placement.ID { return e.ID }, func(e election) {
+				p.Row(e.ID, e.Replicas, e.ISR, e.Leader, e.NewLeader)
+			})
 		},
 		Apply: func(ctx context.Context) error { return reassign.Elect(ctx, s, how, ids) },
 		Long:  true,

@@ -146,7 +146,9 @@ func (m *mover) change(ctx context.Context, moves []placement.Move, done string)
 
 func (m *mover) show(p *terminal.Page, plan []plannedMove) {
 	p.Row("PARTITION", "FROM", "TO", "COPY")
-	showRows(p, plan, func(move plannedMove) { p.Row(move.ID, move.From, move.To, move.Bytes) })
+	showRows(p, plan, func(move plannedMove) placement.ID { return move.ID }, func(move plannedMove) {
+		p.Row(move.ID, move.From, move.To, move.Bytes)
+	})
 
 	preferred, newPreferred, newReplicas := map[int32]int{}, map[int32]int{}, map[int32]int{}
 	size, newSize := map[int32]inventory.Size{}, map[int32]inventory.Size{}

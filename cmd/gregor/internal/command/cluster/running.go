@@ -131,8 +131,10 @@ func cancel(ctx context.Context, s *admin.Session, names []string) error {
 		change = admin.Change{Plan: plan, Question: "Cancel " + count + "?", Done: "Cancelled " + count + "."}
 		change.Show = func(p *terminal.Page) {
 			p.Row("PARTITION", "FROM", "TO")
-			showRows(p, moves, func(m placement.Move) { p.Row(m.ID, m.From, m.To) })
-			showRows(p, dirs.Moves, func(m reassign.RunningDirMove) {
+			showRows(p, moves, func(m placement.Move) placement.ID { return m.ID }, func(m placement.Move) {
+				p.Row(m.ID, m.From, m.To)
+			})
+			showRows(p, dirs.Moves, func(m reassign.RunningDirMove) placement.ID { return m.ID }, func(m reassign.RunningDirMove) {
 				p.Row(m.ID, fmt.Sprintf("%d:%s", m.Broker, m.From), fmt.Sprintf("%d:%s", m.Broker, m.To))
 			})
 		}

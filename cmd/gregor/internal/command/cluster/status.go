@@ -273,7 +273,7 @@ func (st *status) showProblems(page *terminal.Page) {
 	}
 	page.Linef("")
 	page.Row([]any{"PARTITION", "PROBLEM", "LEADER", "REPLICAS", "ISR", "ELR", "LAST-KNOWN-ELR"}[:columns]...)
-	showRows(page, rows, func(r row) {
+	showRows(page, rows, func(r row) placement.ID { return r.ID }, func(r row) {
 		page.Row([]any{r.ID, r.problem, r.Leader, r.Replicas, r.ISR, r.ELR, r.LastKnownELR}[:columns]...)
 	})
 }
@@ -288,7 +288,7 @@ func showMoves(p *terminal.Page, moves []moveStatus, auto *automatic) {
 		columns = 6
 	}
 	p.Row([]any{"PARTITION", "FROM", "TO", "COPIED", "OF", "REASON"}[:columns]...)
-	showRows(p, moves, func(m moveStatus) {
+	showRows(p, moves, func(m moveStatus) placement.ID { return m.ID }, func(m moveStatus) {
 		p.Row([]any{m.ID, m.From, m.To, m.Copied, m.Total, auto.reason(m.ID)}[:columns]...)
 	})
 	p.Linef("%s in progress, %v of %v copied.", terminal.Count(len(moves), "move"), copied, total)

@@ -163,14 +163,15 @@ func candidates(logs []topology.Log) []candidate {
 
 func showCandidates(p *terminal.Page, elections []election) {
 	p.Row("PARTITION", "CANDIDATE", "LAST-EPOCH", "END", "BEHIND", "LACKS-COMMITTED")
-	showRows(p, elections, func(e election) {
+	showRows(p, elections, func(e election) placement.ID { return e.ID }, func(e election) {
 		for _, c := range e.Candidates {
 			p.Row(e.ID, c.Broker, c.LastEpoch, c.End, c.Behind, c.LacksCommitted)
 		}
 	})
 	p.Linef("")
 	p.Linef("BEHIND and LACKS-COMMITTED count offsets.")
-	for _, e := range elections[:min(len(elections), shownRows)] {
+	listed, _ := shown(elections, func(e election) placement.ID { return e.ID })
+	for _, e := range listed {
 		i := slices.IndexFunc(e.Candidates, func(c candidate) bool { return c.Broker == e.NewLeader })
 		if end := e.Candidates[i].End; end == nil {
 			p.Linef("%v: broker %d does not tell where its log ends, so the loss is unknown.", e.ID, e.NewLeader)
