@@ -42,14 +42,18 @@ func (g Group) committed(id placement.ID) *int64 {
 
 // NotEmptyError returns the refusal to change a group with members. g may be from before they joined.
 func (g Group) NotEmptyError() error {
-	who := "members"
-	if g.Members == 1 {
-		who = "1 member, " + g.Example
-	} else if g.Members > 1 {
-		who = fmt.Sprintf("%d members, such as %s", g.Members, g.Example)
-	}
 	return errorf(kerr.NonEmptyGroup, "group %.250q has %s; stop its consumers first. "+
-		"One that was killed stays a member until its session times out", g.ID, who)
+		"One that was killed stays a member until its session times out", g.ID, g.who())
+}
+
+func (g Group) who() string {
+	switch g.Members {
+	case 0:
+		return "members"
+	case 1:
+		return "1 member, " + g.Example
+	}
+	return fmt.Sprintf("%d members, such as %s", g.Members, g.Example)
 }
 
 // Reset says how to move the offsets of a group.
@@ -115,14 +119,13 @@ func newOffsetMove(p Partition, old *int64, asked int64) OffsetMove {
 	return m
 }
 
-// PlanReset returns what a reset would do in the partitions of its Selection.
+// PlanReset returns what a reset would do in the partitions of its Selection. A group with members gets a plan
+// with a warning, and Refresh refuses that plan until they have left.
 func PlanReset(ctx context.Context, c Cluster, g Group, r Reset, partitions []Partition) (ResetPlan, error) {
 	if r.Shift != nil {
 		partitions = slices.DeleteFunc(partitions, func(p Partition) bool { return g.committed(p.ID) == nil })
 	}
 	switch {
-	case g.Members > 0:
-		return ResetPlan{}, g.NotEmptyError()
 	case r.Share && g.Type != "" && g.Type != shareType:
 		return ResetPlan{}, invalid(FixNotShare, "group %.250q is a %s group, not a share group", g.ID, g.Type)
 	case len(partitions) == 0:

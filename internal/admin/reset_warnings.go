@@ -12,6 +12,10 @@ const maxNamed = 10
 
 func resetWarnings(g Group, r Reset, moves []OffsetMove) []string {
 	warnings := []string{}
+	if g.Members > 0 {
+		warnings = append(warnings, fmt.Sprintf("Group %.250q has %s. To make this reset, stop its consumers first; "+
+			"its offsets may move until then.", g.ID, g.who()))
+	}
 	if g.Type == "" {
 		warnings = append(warnings, fmt.Sprintf("Group %.250q does not exist; the reset creates it.", g.ID))
 	}

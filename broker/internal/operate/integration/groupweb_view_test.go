@@ -109,7 +109,9 @@ func TestGroupOfEachType(t *testing.T) {
 		}, "true")
 		f.Get("/groups/"+id).Want(200, m.ID, "127.0.0.1", "Lag in records", `class="why `, `class="timeline"`)
 		f.Get("/api/v1/groups/"+id+"/explain").Want(200, `"summary":["`)
-		f.reset(id, `{"to":"latest","dry_run":true}`).Want(409, "NON_EMPTY_GROUP", "127.0.0.1", "stop its consumers")
+		f.reset(id, `{"to":"latest","dry_run":true}`).Want(200, `"new_offset":"10"`, "stop its consumers")
+		f.Get("/groups/"+id+"/reset?to=latest").Want(200, "New offset", "stop its consumers")
+		f.reset(id, `{"to":"latest"}`).Want(409, "NON_EMPTY_GROUP", "127.0.0.1", "stop its consumers")
 		f.Do(http.MethodDelete, "/api/v1/groups/"+id, "").Want(409, "NON_EMPTY_GROUP", "stop its consumers")
 	}
 	f.want(f.lags("sort=-lag&topic=t"), "shared=10 classic=7 modern=2")

@@ -100,7 +100,11 @@ func TestActiveGroup(t *testing.T) {
 	clitest.Check(t, consumer.PollFetches(t.Context()).Err())
 	command.Prints("billing classic Stable 1 2 orders\n", "list")
 	command.Prints(`orders 1 - 0 - - app\x1b[2J`, "describe", "billing")
-	command.Fails("stop its consumers", "reset", "billing", "--to", "end", "--dry-run")
+	plan, warnings, err := command.Run("reset", "billing", "--to", "end", "--dry-run")
+	if err != nil || !strings.Contains(plan, "NEW-LAG") || !strings.Contains(warnings, "stop its consumers") {
+		t.Errorf("the dry run returned %v, and printed:\n%s%s", err, warnings, plan)
+	}
+	command.Fails("stop its consumers", "reset", "billing", "--to", "end")
 	command.Fails("stop its consumers", "delete", "billing", "--dry-run")
 }
 

@@ -25,8 +25,8 @@ type Plan struct {
 	Token string `json:"plan"`
 }
 
-// Preview returns what a reset would do, and changes nothing. It refuses what Apply would refuse: a group with members,
-// and a user who may not read the group or one of the topics.
+// Preview returns what a reset would do, and changes nothing. Like Apply, it refuses a user who may not read the group
+// or one of the topics. Members are only a warning here.
 func Preview(ctx context.Context, c relay.Caller, id string, r admin.Reset) (Plan, error) {
 	if offset, ok := r.To.Offset(); ok && offset < 0 {
 		return Plan{}, invalid("offset=%d: must not be negative; to move back, use a shift", offset)

@@ -41,6 +41,7 @@ func resetCommand(s *admin.Session) *cobra.Command {
 		Short:      "Move a group's offsets, to read records again or skip them",
 		Long: "Moves the offsets of a group that has no members, in all partitions of the\n" +
 			"topics that it has read, or of those of --topic. A position is\n" + changes.PositionForms + ".\n\n" +
+			"--dry-run also works while the group has members.\n" +
 			"A share group forgets which of the records from there on it has finished.\n" +
 			"A streams group keeps its state, and its offsets in repartition topics unless\n--topic names them.",
 		Example: `  gregor group reset billing --to start --dry-run
@@ -69,6 +70,9 @@ func (o *reset) run(ctx context.Context, args []string) error {
 	g, err := o.readGroup(ctx, args[0])
 	if err != nil {
 		return err
+	}
+	if g.Members > 0 && !o.IsDryRun() {
+		return g.NotEmptyError()
 	}
 	if o.Topics, err = changes.ResolveSelectors(ctx, o.Transport(), o.Topics); err != nil {
 		return err
