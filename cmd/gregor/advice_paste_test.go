@@ -111,6 +111,8 @@ func exampleOf(call *ast.CallExpr) advice.Line {
 			example = advice.Operand("-a")
 		case len(args) > 0 && args[len(args)-1] == "--at":
 			example = "2020-01-01T00:00:00Z"
+		case len(args) > 0 && args[len(args)-1] == "--source":
+			example = "source.properties"
 		case len(args) > 0 && args[len(args)-1] == "--key-hex":
 			example = "00ff"
 		case command == "repair" && example == "1":
@@ -142,7 +144,6 @@ func completion(command advice.Line) string {
 		"gregor group describe":                 " a",
 		"gregor group reset":                    " a --to end",
 		"gregor mirror create":                  " a --source source.properties --topics a",
-		"gregor mirror update":                  " a",
 		"gregor queue create":                   " a",
 		"gregor security acl delete --deny":     " --user a",
 		"gregor security user create":           " a",

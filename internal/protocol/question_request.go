@@ -74,7 +74,7 @@ type QuestionResponse struct {
 	ThrottleMillis int32
 	ErrorCode      int16
 	ErrorMessage   string
-	Body           []byte // JSON; empty after an error
+	Body           []byte // JSON; after an error, empty or the advice.Texts of its message
 }
 
 // Key implements kmsg.Response.

@@ -28,4 +28,18 @@ type Gap struct {
 	Topic string `json:"topic,omitempty"` // whose move it concerns; empty if it may concern any
 	What  string `json:"what"`
 	Fix   string `json:"fix,omitempty"`
+	// Update is the change of a mirror link with which Fix ends, if any. It is not stored, because it takes the source,
+	// and then the next comparison sets it again.
+	Update Update `json:"-"`
 }
+
+// Update is a change of a mirror link that closes a gap.
+type Update int8
+
+// The updates.
+const (
+	UpdateAsItIs  Update = iota + 1 // without flags
+	UpdateTopics                    // with the same pattern
+	UpdateExclude                   // adds the name to the topics that are left out
+	UpdateGroups                    // adds the name to the groups that are copied
+)

@@ -1,5 +1,7 @@
 package mirrorapi
 
+import "gregor/internal/problem/advice"
+
 // The names of the questions. Status needs DESCRIBE on the cluster, and the others need ALTER.
 const (
 	Create   = "mirror.create"   // LinkRequest, answered with a Plan
@@ -41,6 +43,7 @@ type Plan struct {
 	Topics          []PlannedTopic `json:"topics"`
 	Groups          int            `json:"groups"` // how many of the source's groups match
 	Warnings        []string       `json:"warnings,omitempty"`
+	Advice          advice.Texts   `json:"advice,omitempty"` // the commands in Warnings
 }
 
 // PlannedTopic is a topic that becomes a mirror.
@@ -56,6 +59,17 @@ type PlannedTopic struct {
 type Selection struct {
 	Link   string   `json:"link,omitempty"`
 	Topics []string `json:"topics,omitempty"`
+}
+
+// Args returns the arguments of advice.Command for a command that is to have this selection, and no more.
+func (s Selection) Args() (args []any) {
+	for _, topic := range s.Topics {
+		args = append(args, advice.Operand(topic))
+	}
+	if s.Link != "" {
+		args = append(args, "--link", s.Link)
+	}
+	return args
 }
 
 // StopRequest makes mirror topics ordinary ones. It never waits for long, and can be repeated.
@@ -77,10 +91,11 @@ type StopRequest struct {
 
 // Result says which topics a request has applied to.
 type Result struct {
-	Link     string   `json:"link"`
-	Topics   []string `json:"topics"`
-	Waiting  []string `json:"waiting,omitempty"` // the first few reasons why Promote cannot go ahead yet
-	Warnings []string `json:"warnings,omitempty"`
+	Link     string       `json:"link"`
+	Topics   []string     `json:"topics"`
+	Waiting  []string     `json:"waiting,omitempty"` // the first few reasons why Promote cannot go ahead yet
+	Warnings []string     `json:"warnings,omitempty"`
+	Advice   advice.Texts `json:"advice,omitempty"` // the commands in Warnings
 }
 
 // StatusRequest asks for the selected topics, or for all links if the selection is empty.

@@ -1,5 +1,7 @@
 package mirrorapi
 
+import "gregor/internal/problem/advice"
+
 // State is the state of a topic of a link. An unreachable source is a reason, not a state.
 type State string
 
@@ -43,6 +45,9 @@ type Link struct {
 	Pending      []string `json:"pending,omitempty"` // topics that the link has yet to create here
 	// Missing repeats the warnings about other state that should be here.
 	Missing []string `json:"missing,omitempty"`
+	// Notices repeats the warnings about state that the link was not asked to copy, or cannot. They hold nothing up.
+	Notices []string     `json:"notices,omitempty"`
+	Advice  advice.Texts `json:"advice,omitempty"` // the commands in Warnings
 }
 
 // Topic sums up the partitions of a topic. The lag of a promoted topic is the last that was known at its stop.

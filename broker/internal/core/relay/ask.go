@@ -12,7 +12,6 @@ import (
 
 	"gregor/broker/internal/core/api"
 	"gregor/broker/internal/core/cluster"
-	"gregor/broker/internal/core/kafkaerr"
 	"gregor/broker/internal/core/peers"
 	"gregor/internal/protocol"
 	"gregor/internal/sockerr"
@@ -91,7 +90,7 @@ func (c Caller) askRemote(ctx context.Context, broker int32, name string, body [
 	case kerr.UnsupportedVersion, kerr.PrincipalDeserializationFailure: // no verdict on the user's question
 		return nil, Unreachable{Broker: broker, Reason: resp.ErrorMessage, Unsupported: code == kerr.UnsupportedVersion}
 	default:
-		return nil, kafkaerr.New(code, "%s", resp.ErrorMessage)
+		return nil, Refuse(code, decodeAdvice(resp.ErrorMessage, resp.Body))
 	}
 }
 

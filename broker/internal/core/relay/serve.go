@@ -92,7 +92,7 @@ func (r *Registry) answer(ctx context.Context, c Caller, q *protocol.QuestionReq
 func response(body []byte, err error) *protocol.QuestionResponse {
 	resp := &protocol.QuestionResponse{ErrorCode: kafkaerr.Code(err), Body: body}
 	if message := kafkaerr.Message(err); message != nil {
-		resp.ErrorMessage = *message
+		resp.ErrorMessage, resp.Body = *message, encodeAdvice(err)
 	}
 	return resp
 }

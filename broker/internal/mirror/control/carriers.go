@@ -67,9 +67,7 @@ func (s *stored) carries(kind inventory.Kind) bool {
 }
 
 // updateAdvice is for what a legacy link does not copy.
-func (s *stored) updateAdvice() string {
-	return "an earlier gregor created the link, so run gregor mirror update " + s.Name
-}
+const updateAdvice = "an earlier gregor created the link, so update it"
 
 // carryAll runs the early carriers or the others, and returns the first error. Only the final round stops at it.
 func (r *round) carryAll(ctx context.Context, early bool, topics []topic) (first error) {

@@ -6,6 +6,7 @@ import (
 	"gregor/broker/internal/core/api"
 	"gregor/broker/internal/mirror/link"
 	"gregor/broker/internal/mirror/rules"
+	"gregor/internal/problem/advice"
 	"gregor/internal/protocol/mirrorapi"
 )
 
@@ -58,7 +59,8 @@ func (m *Manager) setState(
 			if _, ok := rules.Next(t.Topic, to); ok || t.State == to || to == mirrorapi.Stopping {
 				result.Topics = append(result.Topics, t.name)
 			} else if len(s.Topics) > 0 {
-				return refuse("topic %s is %s, and cannot become %s; see gregor mirror status", t.name, t.State, to)
+				return refuse("topic %s is %s, and cannot become %s; see %s", t.name, t.State, to,
+					advice.Command("mirror status", advice.Operand(t.name)))
 			}
 		}
 		if to == mirrorapi.Stopping {

@@ -71,7 +71,7 @@ func (c *comparison) repeatPrevious() {
 func (c *comparison) leftOut(names ...string) {
 	gap := inventory.Gap{Level: inventory.Notice, What: "this cluster lacks " + c.kind.Noun() + " of the source"}
 	if cell := inventory.Of(c.kind, inventory.Promote); cell.Carries(c.definition.flags()...) {
-		gap.Fix = c.definition.updateAdvice()
+		gap.Fix, gap.Update = updateAdvice, inventory.UpdateAsItIs
 	} else {
 		gap.Fix = cell.Sentence
 	}
@@ -116,34 +116,4 @@ func (c *comparison) compareKind(ctx context.Context, of carrier) error {
 
 func atLevel(gaps []inventory.Gap, levels ...inventory.Level) []inventory.Gap {
 	return slices.DeleteFunc(slices.Clone(gaps), func(g inventory.Gap) bool { return !slices.Contains(levels, g.Level) })
-}
-
-// sentences describes gaps, with a limited number of sentences for each kind. It leaves risks to failoverWarnings.
-func sentences(gaps []inventory.Gap) (all []string) {
-	names := map[inventory.Gap][]string{}
-	for _, g := range gaps {
-		if g.Level == inventory.Risk {
-			continue
-		}
-		shared := inventory.Gap{Kind: g.Kind, What: g.What, Fix: g.Fix}
-		names[shared] = append(names[shared], g.Name)
-	}
-	byKind := map[inventory.Kind][]string{}
-	for g, list := range names {
-		slices.Sort(list)
-		list = slices.DeleteFunc(slices.Compact(list), func(name string) bool { return name == "" })
-		text := g.What
-		if len(list) > 0 {
-			text += ": " + listed(list)
-		}
-		if g.Fix != "" {
-			text += "; " + g.Fix
-		}
-		byKind[g.Kind] = append(byKind[g.Kind], text)
-	}
-	for _, kind := range inventory.Kinds() {
-		slices.Sort(byKind[kind])
-		all = append(all, firstFew(byKind[kind])...)
-	}
-	return all
 }

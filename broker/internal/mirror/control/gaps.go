@@ -3,9 +3,7 @@ package control
 import (
 	"cmp"
 	"context"
-	"errors"
 	"slices"
-	"strings"
 	"time"
 
 	"gregor/broker/internal/core/jobs"
@@ -137,7 +135,7 @@ func concerning(gaps []inventory.Gap, named []string) []inventory.Gap {
 
 // stopWarnings returns what a user must know before the topics are promoted or failed over. It does not need the source.
 func (w *worker) stopWarnings(named []string, topics []topic) []string {
-	warnings := slices.Concat(w.skipWarnings(topics), sentences(concerning(w.knownGaps(), named)))
+	warnings := slices.Concat(w.skipWarnings(topics), plain(w.stored().sentences(concerning(w.knownGaps(), named))))
 	if s := w.stored(); s.gaps == nil && !s.Stopped {
 		warnings = append(warnings, "the link has not compared the clusters, so it is not known what is lacking here")
 	} else if s.Paused {
@@ -186,17 +184,10 @@ func (w *worker) reportGaps() {
 			others = append(others, g)
 		}
 	}
-	err := errorOf(topics)
+	err := w.stored().errorOf(topics)
 	if slices.ContainsFunc(topics, func(g inventory.Gap) bool { return g != uncreated(g.Name) }) {
 		err = jobs.Lasting(err)
 	}
 	w.jobs[aboutLackingTopics].Report(err)
-	w.jobs[aboutLackingState].Report(errorOf(others))
-}
-
-func errorOf(gaps []inventory.Gap) error {
-	if len(gaps) == 0 {
-		return nil
-	}
-	return errors.New(strings.Join(sentences(gaps), "; "))
+	w.jobs[aboutLackingState].Report(w.stored().errorOf(others))
 }

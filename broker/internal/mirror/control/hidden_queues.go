@@ -58,6 +58,7 @@ func (r *round) checkHiddenLetters(ctx context.Context, letters string, jobs []s
 				r.lacks(inventory.Gap{
 					Level: inventory.Missing, Name: name, Topic: by,
 					What: "the link's user may not read these topics of a queue", Fix: readAdvice,
+					Update: inventory.UpdateExclude,
 				})
 			}
 		case err != nil:

@@ -34,7 +34,7 @@ func (c *comparison) compareTopics(context.Context) error {
 			c.lacks(inventory.Gap{
 				Level: inventory.Missing, Name: name, Topic: name,
 				What: "these topics of the source were not copied, because they exist here",
-				Fix:  "delete them here, or name them in gregor mirror update --exclude",
+				Fix:  "delete them here, or add them to the link's --exclude", Update: inventory.UpdateExclude,
 			})
 		}
 	}
@@ -44,7 +44,7 @@ func (c *comparison) compareTopics(context.Context) error {
 	}
 	for _, name := range free {
 		if c.final && slices.ContainsFunc(c.needed[name], func(by string) bool { return by == "" || c.includes(by) }) {
-			return fmt.Errorf("the application needs topic %s, which is not copied yet; see gregor mirror status", name)
+			return fmt.Errorf("the application needs topic %s, which is not copied yet", name)
 		}
 		c.lacks(uncreated(name))
 	}
@@ -67,7 +67,7 @@ func (c *comparison) compareNamesakes() {
 			gap.Fix = "to copy one, delete it here"
 		case !exists && sourceID(record.Stop) == [16]byte{}:
 			gap.What = "these promoted topics were deleted here, and the source may have created them again"
-			gap.Fix = "to copy them, run gregor mirror update with --topics"
+			gap.Fix, gap.Update = "to copy them, give the link its --topics again", inventory.UpdateTopics
 		default:
 			continue
 		}

@@ -13,6 +13,7 @@ import (
 	"gregor/broker/internal/core/relay"
 	"gregor/broker/internal/mirror/link"
 	"gregor/internal/meta"
+	"gregor/internal/problem/advice"
 	"gregor/internal/protocol/mirrorapi"
 )
 
@@ -24,7 +25,7 @@ const (
 )
 
 func (m *Manager) create(ctx context.Context, req api.Request, r mirrorapi.LinkRequest) (none mirrorapi.Plan, err error) {
-	exists := refuse("link %s exists; change it with gregor mirror update", r.Link)
+	exists := refuse("link %s exists; give its new options to %s", r.Link, advice.Command("mirror update", r.Link))
 	switch workers, err := m.links(ctx); {
 	case err != nil:
 		return none, err
@@ -59,8 +60,8 @@ func (m *Manager) create(ctx context.Context, req api.Request, r mirrorapi.LinkR
 		err = w.carryOut(ctx, p)
 	}
 	if err != nil && len(p.adopted) > 0 {
-		return none, refuse("link %s was created, but has not adopted its topics (%v); run gregor mirror update %[1]s --adopt",
-			r.Link, err)
+		return none, refuse("link %s was created, but has not adopted its topics (%v); run %s",
+			r.Link, err, advice.Command("mirror update", r.Link, "--adopt"))
 	}
 	return p.Plan, nil // whichever broker is the controller creates the topics
 }
@@ -187,8 +188,9 @@ func (m *Manager) delete(ctx context.Context, req api.Request, s mirrorapi.Selec
 			}
 		}
 		if len(mirrors) > 0 {
-			return refuse("link %s still has mirror topics: %s; run gregor mirror promote or failover first, or pause "+
-				"the link and delete them", w.name, listed(mirrors))
+			return refuse("link %s still has mirror topics: %s; run %s or %s first, or run %s and delete them",
+				w.name, listed(mirrors), advice.Command("mirror promote", "--link", w.name),
+				advice.Command("mirror failover", "--link", w.name), advice.Command("mirror pause", "--link", w.name))
 		}
 		if err := w.storeRecords(ctx, records); err != nil {
 			return err

@@ -6,8 +6,9 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kerr"
 
-	"gregor/broker/internal/core/kafkaerr"
 	"gregor/broker/internal/core/prose"
+	"gregor/broker/internal/core/relay"
+	"gregor/internal/problem/advice"
 )
 
 // maxListed is how many names or warnings of one kind a message has.
@@ -32,5 +33,5 @@ func listed(names []string) string {
 // refuse returns the error for a request that will fail again unless something changes. The codes of the source are not
 // passed on, because a command would take them for this cluster's.
 func refuse(format string, args ...any) error {
-	return kafkaerr.New(kerr.InvalidRequest, format, args...)
+	return relay.Refuse(kerr.InvalidRequest, advice.Textf(format, args...))
 }

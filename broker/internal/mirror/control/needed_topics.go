@@ -18,7 +18,7 @@ import (
 	"gregor/internal/protocol/topickey"
 )
 
-const readAdvice = "allow it READ and DESCRIBE_CONFIGS on them, or name them in gregor mirror update --exclude"
+const readAdvice = "allow it READ and DESCRIBE_CONFIGS on them, or add them to the link's --exclude"
 
 // including returns s with a pattern that also matches the needed topics.
 func (s stored) including(needed map[string][]string) *stored {
@@ -68,7 +68,7 @@ func (c *comparison) checkNeeded(ctx context.Context, name string) (copied bool,
 	case c.definition.hasMoved(c.listing[name]): // and was deleted here
 		return false, nil
 	case c.definition.Legacy():
-		c.lacksNeeded(name, inventory.Notice, "are not copied", c.definition.updateAdvice())
+		c.lacksNeeded(name, inventory.Notice, "are not copied", updateAdvice)
 		return false, nil
 	}
 	err = c.client.CheckReadable(ctx, []string{name})
@@ -90,11 +90,18 @@ func (c *comparison) lacksNeeded(name string, level inventory.Level, why, fix st
 		what = "schema ids in the copied records may mean other schemas here, because they depend on topics of the " +
 			"source that " + why
 	}
+	var update inventory.Update
+	switch {
+	case level == inventory.Missing: // each fix ends with leaving the topic out
+		update = inventory.UpdateExclude
+	case fix != "":
+		update = inventory.UpdateAsItIs
+	}
 	if c.definition.Legacy() { // its promotion goes ahead as it always did
 		level = inventory.Notice
 	}
 	for _, by := range c.needed[name] {
-		c.lacks(inventory.Gap{Level: level, Name: name, Topic: by, What: what, Fix: fix})
+		c.lacks(inventory.Gap{Level: level, Name: name, Topic: by, What: what, Fix: fix, Update: update})
 	}
 }
 
@@ -121,7 +128,7 @@ func (c *comparison) compareExisting(ctx context.Context, local *replica.Topic) 
 			"otherwise "+importAdvice)
 	case record == nil:
 		c.lacksNeeded(local.Name, inventory.Missing, "exist here too", "on the way back, add them to --topics with --adopt; "+
-			"otherwise delete them here, or name them in gregor mirror update --exclude")
+			"otherwise delete them here, or add them to the link's --exclude")
 	case local.Name == systemtopic.Schemas && record.Stop != nil:
 		return c.comparePromotedSchemas(ctx, record.Stop)
 	}

@@ -111,7 +111,7 @@ func (p *plan) compare(ctx context.Context) error {
 			return err
 		}
 	}
-	p.Warnings = append(p.Warnings, sentences(c.gaps)...)
+	p.Warnings = append(p.Warnings, p.Advice.AddAll(p.next.sentences(c.gaps))...)
 	return nil
 }
 

@@ -16,6 +16,7 @@ import (
 	"gregor/broker/internal/mirror/remote"
 	"gregor/broker/internal/mirror/rules"
 	"gregor/internal/limits/backoff"
+	"gregor/internal/problem/advice"
 	"gregor/internal/protocol/mirrorapi"
 )
 
@@ -74,8 +75,11 @@ func (w *worker) followCommits() {
 // laggard is the name of a topic that has not reached a moment.
 type laggard string
 
-func (name laggard) Error() string {
-	return fmt.Sprintf("they wait for topic %s; to go on without it, run gregor mirror pause %[1]s", string(name))
+func (name laggard) Error() string { return name.Text().String() }
+
+func (name laggard) Text() advice.Text {
+	return advice.Textf("they wait for topic %s; to go on without it, run %s", string(name),
+		advice.Command("mirror pause", advice.Operand(name)))
 }
 
 // advance returns why commits stay held.

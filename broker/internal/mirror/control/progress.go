@@ -47,5 +47,7 @@ func (w *worker) mirroringPartition(topic string, index int32) *replica.Partitio
 
 // notCarried names state that a link made by an earlier release leaves behind.
 func (c *comparison) notCarried(name, what string) {
-	c.lacks(inventory.Gap{Level: inventory.Notice, Name: name, What: what, Fix: c.definition.updateAdvice()})
+	c.lacks(inventory.Gap{
+		Level: inventory.Notice, Name: name, What: what, Fix: updateAdvice, Update: inventory.UpdateAsItIs,
+	})
 }

@@ -6,13 +6,13 @@ import (
 	"errors"
 	"fmt"
 	"slices"
-	"strings"
 	"time"
 
 	"gregor/broker/internal/core/api"
 	"gregor/broker/internal/mirror/remote"
 	"gregor/broker/internal/mirror/rules"
 	"gregor/internal/admin/inventory"
+	"gregor/internal/problem/advice"
 	"gregor/internal/protocol/mirrorapi"
 )
 
@@ -50,12 +50,14 @@ func (m *Manager) promote(ctx context.Context, req api.Request, r mirrorapi.Stop
 	if err != nil {
 		return none, err
 	}
+	same := mirrorapi.Selection{Link: w.name, Topics: r.Topics}.Args()
+	resume := advice.Command("mirror resume", same...)
 	if idle := inState(topics, mirrorapi.Paused, mirrorapi.Failed); len(idle) > 0 {
-		return none, refuse("these topics are paused or have failed, so records may be missing: %s; run gregor mirror "+
-			"resume first, or accept the loss with gregor mirror failover", listed(namesOf(idle)))
+		return none, refuse("these topics are paused or have failed, so records may be missing: %s; run %s first, or "+
+			"accept the loss with %s", listed(namesOf(idle)), resume, advice.Command("mirror failover", same...))
 	}
 	if w.stored().Paused && len(r.Topics) == 0 {
-		return none, refuse("link %s is paused, so topics may be missing; run gregor mirror resume first", w.name)
+		return none, refuse("link %s is paused, so topics may be missing; run %s first", w.name, resume)
 	}
 	p := &promotion{
 		worker: w, req: req, named: r.Topics, mirroring: inState(topics, mirrorapi.Mirroring),
@@ -93,17 +95,17 @@ func (p *promotion) attempt(ctx context.Context) error {
 			r.publishGaps(ctx)
 		}
 		gaps := concerning(r.gaps, p.named)
-		if missing := errorOf(atLevel(gaps, inventory.Missing)); missing != nil {
+		if missing := r.definition.errorOf(atLevel(gaps, inventory.Missing)); missing != nil {
 			p.decided = true
 			return refuse("%v", missing)
 		}
-		if differences := sentences(atLevel(gaps, inventory.Differs)); len(differences) > 0 && !p.acceptsOffsets {
+		if differences := r.definition.sentences(atLevel(gaps, inventory.Differs)); len(differences) > 0 && !p.acceptsOffsets {
 			p.decided = true
 			return refuse("some groups would not go on where they are at the source: %s; if their offsets here are "+
-				"right, add --keep-offsets", strings.Join(differences, "; "))
+				"right, add --keep-offsets", advice.Join(differences, "; "))
 		}
 		keepsClosed := p.reopens != nil && !*p.reopens || r.definition.Legacy()
-		if closed := errorOf(atLevel(gaps, inventory.Closes)); closed != nil && !keepsClosed {
+		if closed := r.definition.errorOf(atLevel(gaps, inventory.Closes)); closed != nil && !keepsClosed {
 			p.decided = true
 			return refuse("%v; to promote with that in force, use --reopen=false", closed)
 		}
@@ -112,7 +114,8 @@ func (p *promotion) attempt(ctx context.Context) error {
 		if err := p.checkReaders(r, slices.Concat(ranBefore, running), asked); err != nil {
 			return err
 		}
-		warnings := slices.Concat(p.warnings(aboutTopics), sentences(gaps), p.registryWarnings(p.mirroring))
+		aboutGaps := p.result.Advice.AddAll(r.definition.sentences(gaps))
+		warnings := slices.Concat(p.warnings(aboutTopics), aboutGaps, p.registryWarnings(p.mirroring))
 		warnings = append(warnings, memberWarnings(running)...)
 		if ready, err := p.ready(ctx); !ready { // the copies have taken time
 			return err
@@ -142,7 +145,7 @@ func (p *promotion) ready(ctx context.Context) (bool, error) {
 		ends, err = source.Ends(ctx, listing)
 	}
 	if err != nil {
-		return false, fmt.Errorf("the source cannot be read (%w); if it is lost, use gregor mirror failover", err)
+		return false, fmt.Errorf("the source cannot be read (%w)", err)
 	}
 	p.mu.Lock()
 	defer p.mu.Unlock()

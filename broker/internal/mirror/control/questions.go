@@ -14,6 +14,7 @@ import (
 	"gregor/broker/internal/core/kafkaerr"
 	"gregor/broker/internal/core/relay"
 	"gregor/internal/limits/backoff"
+	"gregor/internal/problem/advice"
 	"gregor/internal/protocol/mirrorapi"
 )
 
@@ -111,7 +112,7 @@ func askController[In, Out any](ctx context.Context, user relay.Caller, q relay.
 		}
 	})
 	if out, err = relay.Ask(asking, user, controller, q, in); err != nil && asking.Err() != nil && ctx.Err() == nil {
-		err = relay.Unreachable{Broker: controller, Reason: "it is no longer the controller; see gregor mirror status"}
+		err = relay.Unreachable{Broker: controller, Reason: "it is no longer the controller"}
 	}
 	return out, err
 }
@@ -123,7 +124,7 @@ func (m *Manager) find(ctx context.Context, s mirrorapi.Selection) (*worker, err
 		return nil, err
 	}
 	if len(workers) == 0 {
-		return nil, refuse("there is no mirror link; create one with gregor mirror create")
+		return nil, refuse("there is no mirror link; create one with %s", advice.Command("mirror create"))
 	}
 	var names []string
 	for _, w := range workers {
@@ -141,7 +142,7 @@ func (m *Manager) find(ctx context.Context, s mirrorapi.Selection) (*worker, err
 	case s.Link != "":
 		return nil, refuse("there is no link %.100q; the links are %s", s.Link, listed(names))
 	case len(s.Topics) > 0:
-		return nil, refuse("no link has the topic %.300q; gregor mirror status lists their topics", s.Topics[0])
+		return nil, refuse("no link has the topic %.300q; %s lists their topics", s.Topics[0], advice.Command("mirror status"))
 	}
 	return nil, refuse("there are several links; name one of %s", listed(names))
 }
@@ -154,7 +155,8 @@ func (w *worker) selected(names []string) (topics []topic, err error) {
 	for _, name := range slices.Compact(slices.Sorted(slices.Values(names))) {
 		t, ok := w.topic(name)
 		if !ok {
-			return nil, refuse("link %s has no topic %.300q; gregor mirror status lists its topics", w.name, name)
+			return nil, refuse("link %s has no topic %.300q; %s lists its topics", w.name, name,
+				advice.Command("mirror describe", w.name))
 		}
 		topics = append(topics, t)
 	}

@@ -91,7 +91,7 @@ func recreated(before, now [16]byte) bool {
 
 // failReplaced fails a topic for a deletion only in the second round that finds it.
 func (r *round) failReplaced(ctx context.Context, topics []topic) error {
-	const fix = "; keep the readable records with gregor mirror failover, or delete it"
+	const fix = "; fail it over to keep the readable records, or delete it"
 	before := r.missing
 	r.missing = map[string]bool{}
 	unlisted := slices.DeleteFunc(namesOf(topics), func(name string) bool { return r.listing[name].Name != "" })

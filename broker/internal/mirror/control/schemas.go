@@ -27,8 +27,8 @@ const (
 	// maxSchemaContexts limits the nodes that a source can make this cluster create.
 	maxSchemaContexts = 10_000
 
-	importAdvice = "import the source's schemas with their ids, unless the records use none, and name " +
-		systemtopic.Schemas + " in gregor mirror update --exclude"
+	importAdvice = "import the source's schemas with their ids, unless the records use none, and add " +
+		systemtopic.Schemas + " to the link's --exclude"
 )
 
 func (m *Manager) schemaIDs(ctx context.Context, req api.Request, _ struct{}) (map[string]int32, error) {
@@ -101,7 +101,7 @@ func (r *round) checkSchemasCopied(ctx context.Context) error {
 			return nil
 		}
 	}
-	return fmt.Errorf("the records may use schemas that are not here yet; see gregor mirror status %s", name)
+	return fmt.Errorf("the records may use schemas that are not here yet, because the copy of %s is behind", name)
 }
 
 func (c *comparison) schemasEnd(ctx context.Context) (int64, error) {
@@ -131,9 +131,10 @@ func (c *comparison) compareSchemas(ctx context.Context) error {
 	}
 	hidden := inventory.Gap{
 		Kind: inventory.Schemas, Level: inventory.Unknown, What: "the link's user may not see whether the source has " + name,
-		Fix: "allow it READ and DESCRIBE_CONFIGS on that topic, or name it in gregor mirror update --exclude",
+		Fix:    "allow it READ and DESCRIBE_CONFIGS on that topic, or add it to the link's --exclude",
+		Update: inventory.UpdateExclude,
 	}
-	isHidden := slices.Contains(c.previous, hidden)
+	isHidden := slices.ContainsFunc(c.previous, func(g inventory.Gap) bool { return g.What == hidden.What })
 	if c.thorough { // the source logs each denial
 		err := c.client.CheckReadable(ctx, []string{name})
 		isHidden = errors.As(err, new(remote.Denial))

@@ -227,7 +227,9 @@ func (c *comparison) compareShares(ctx context.Context) error {
 		case c.definition.matchGroup(id):
 			c.notCarried(id, what)
 		default:
-			c.noticeEach([]string{id}, what, "match them with gregor mirror update --groups")
+			c.lacks(inventory.Gap{
+				Level: inventory.Notice, Name: id, What: what, Fix: groupsAdvice, Update: inventory.UpdateGroups,
+			})
 		}
 	}
 	if err := cmp.Or(listErr, err); err != nil { // groups that were not asked for hold nothing up

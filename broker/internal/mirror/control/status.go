@@ -5,6 +5,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"maps"
 	"slices"
 	"strings"
 	"time"
@@ -54,11 +55,14 @@ func (m *Manager) status(ctx context.Context, req api.Request, r mirrorapi.Statu
 			l.Reason = unreadable.Error()
 		}
 		l.Pending = pending(req, gaps)
-		l.Missing = sentences(slices.DeleteFunc(atLevel(gaps, inventory.Missing), isLackingTopic))
+		definition := w.stored()
+		aboutGaps := l.Advice.AddAll(definition.sentences(gaps))
+		l.Missing = l.Advice.AddAll(definition.sentences(slices.DeleteFunc(atLevel(gaps, inventory.Missing), isLackingTopic)))
+		l.Notices = plain(definition.sentences(atLevel(gaps, inventory.Notice)))
 		if r.BeforeStop {
 			l.Warnings = append(l.Warnings, w.stopWarnings(r.Topics, topics)...)
 		} else {
-			l.Warnings = append(l.Warnings, sentences(gaps)...)
+			l.Warnings = append(l.Warnings, aboutGaps...)
 		}
 		if r.BeforeStop && r.Fresh && req.May(api.Alter, api.Cluster()) {
 			l.Warnings = append(l.Warnings, w.previewMembers(ctx, topics)...)
@@ -69,6 +73,9 @@ func (m *Manager) status(ctx context.Context, req api.Request, r mirrorapi.Statu
 			l.Warnings = append(l.Warnings, w.streamsWarnings(ctx, topics)...)
 		}
 		l.Warnings, l.Missing = redact(req, l.Warnings, "warning"), redact(req, l.Missing, "difference")
+		if !req.May(api.Alter, api.Cluster()) {
+			l.Notices, l.Advice = nil, nil
+		}
 		topics = slices.DeleteFunc(topics, func(t topic) bool { return !req.May(api.Describe, api.Topic(t.name)) })
 		reports := w.gather(ctx, unpromoted(topics), false)
 		for _, t := range topics {
@@ -104,6 +111,9 @@ func (w *worker) describe() mirrorapi.Link {
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	l.Reason, l.Groups = strings.Join(w.notes[aboutSource], ""), w.groupCount
+	for _, about := range slices.Sorted(maps.Keys(w.faults)) {
+		l.Advice.Add(w.faults[about])
+	}
 	if !w.copiedAt.IsZero() {
 		l.OffsetsAgeMs = time.Since(w.copiedAt).Milliseconds()
 	}

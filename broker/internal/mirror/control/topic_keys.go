@@ -53,8 +53,9 @@ func (p *keyPlanner) plan(
 		unlisted := func(key string) bool { return !slices.Contains(topics.MirroredKeys(), key) }
 		for _, key := range slices.Sorted(maps.Keys(source.Own)) {
 			if unlisted(key) && s.Copies(key) && local[key] != source.Values[key] {
-				gaps = append(gaps, settingGap(name, key,
-					"an earlier gregor created the link, so run gregor mirror update "+p.definition.Name))
+				gap := settingGap(name, key, updateAdvice)
+				gap.Update = inventory.UpdateAsItIs
+				gaps = append(gaps, gap)
 			}
 		}
 		s.Excludes = unlisted

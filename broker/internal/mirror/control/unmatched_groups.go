@@ -7,10 +7,11 @@ import (
 	"gregor/internal/admin/inventory"
 )
 
+const groupsAdvice = "if they are to go on here, add them to the link's " + inventory.GroupsFlag
+
 // compareGroups names the groups that read the link's topics, and that its pattern leaves out. That takes the offsets
 // of all groups at the source, so only a thorough comparison does it.
 func (c *comparison) compareGroups(ctx context.Context) error {
-	const fix = "if they are to go on here, name them in gregor mirror update " + inventory.GroupsFlag
 	if c.definition.carries(inventory.Offsets) {
 		c.nameHidden(ctx)
 	}
@@ -19,7 +20,7 @@ func (c *comparison) compareGroups(ctx context.Context) error {
 		return nil
 	case !c.thorough || len(c.names) == 0:
 		for _, g := range c.previous {
-			if g.Fix == fix {
+			if g.Kind == inventory.Offsets && g.Fix == groupsAdvice {
 				c.lacks(g)
 			}
 		}
@@ -30,7 +31,7 @@ func (c *comparison) compareGroups(ctx context.Context) error {
 		err = c.client.Offsets(ctx, remote.OffsetQuery{Groups: groups, Topic: c.includes}, func(id string, read []remote.Offset) {
 			for _, name := range topicsOf(read) {
 				c.lacks(inventory.Gap{
-					Level: inventory.Notice, Name: id, Topic: name, Fix: fix,
+					Level: inventory.Notice, Name: id, Topic: name, Fix: groupsAdvice, Update: inventory.UpdateGroups,
 					What: "the offsets of these groups of the source are not copied",
 				})
 			}
@@ -38,7 +39,8 @@ func (c *comparison) compareGroups(ctx context.Context) error {
 	}
 	if err != nil { // groups that were not asked for hold nothing up
 		c.lacks(inventory.Gap{
-			Level: inventory.Unknown, Fix: fix, What: "other groups of the source may read the topics (" + err.Error() + ")",
+			Level: inventory.Unknown, Fix: groupsAdvice,
+			What: "other groups of the source may read the topics (" + err.Error() + ")",
 		})
 	}
 	return nil

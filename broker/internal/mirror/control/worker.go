@@ -15,6 +15,7 @@ import (
 	"gregor/broker/internal/mirror/rules"
 	"gregor/internal/admin/inventory"
 	"gregor/internal/login/lockout"
+	"gregor/internal/problem/advice"
 )
 
 // worker runs one link under one controller epoch.
@@ -54,7 +55,8 @@ type worker struct {
 	lastRound  time.Time             // when the last round that has ended began
 	ends       map[string]rules.Ends // of the topics that promote was asked for
 	notes      map[subject][]string
-	afterStop  map[string][]int64 // the source's ends of promoted topics
+	faults     map[subject]advice.Text // the errors among the notes, with their commands
+	afterStop  map[string][]int64      // the source's ends of promoted topics
 	groupCount int
 	copiedAt   time.Time       // of the last complete copy of group offsets
 	lastGaps   []inventory.Gap // replaced as a whole; nil until this worker has compared
@@ -91,7 +93,7 @@ func startWorker(m *Manager, name string) *worker {
 		Config: &m.Config, manager: m, name: name, epoch: m.epoch, logger: m.Logger.With("link", name),
 		sourceDue: make(signal, 1), leadersDue: make(signal, 1), reading: make(chan struct{}, 1),
 		state: &stored{Link: link.Link{Name: name}}, outdated: true,
-		settingGaps: map[string][]inventory.Gap{}, ends: map[string]rules.Ends{}, notes: map[subject][]string{},
+		settingGaps: map[string][]inventory.Gap{}, ends: map[string]rules.Ends{}, notes: map[subject][]string{}, faults: map[subject]advice.Text{},
 	}
 	w.life, w.end = context.WithCancel(m.life)
 	w.superviseSubjects()
@@ -200,6 +202,10 @@ func (w *worker) note(about subject, err error, warnings ...string) error {
 	w.mu.Lock()
 	before := w.notes[about]
 	w.notes[about] = warnings
+	delete(w.faults, about)
+	if err != nil {
+		w.faults[about] = advice.Of(err)
+	}
 	w.mu.Unlock()
 	for _, text := range warnings {
 		if len(warnings) > len(before) && !slices.Contains(before, text) {

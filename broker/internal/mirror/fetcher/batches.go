@@ -12,7 +12,7 @@ import (
 const maxOffset = 1 << 62
 
 // keepOrCopyAgain is what an operator can do about a topic that no longer continues its copy.
-const keepOrCopyAgain = "keep the readable records with gregor mirror failover, or delete the topic here to copy it again"
+const keepOrCopyAgain = "fail the topic over to keep the readable records, or delete it here to copy it again"
 
 // run is the whole batches of a response from the fetch offset on. Their checksums are not verified yet.
 type run struct {

@@ -127,7 +127,7 @@ func TestALegacyLinkTakesSchemasOnlyAfterAnUpdate(t *testing.T) {
 		mirror.broker.Stop()
 		source.fill(schemas)
 		mirror = startIn(t, mirror.broker.DataDir())
-		mirror.awaitWarning(`"_schemas"; an earlier gregor created the link, so run gregor mirror update old`)
+		mirror.awaitWarning(`"_schemas"; an earlier gregor created the link, so update it: gregor mirror update old`)
 		wantText(t, mirror.must(mirrorapi.Update, mirrorapi.LinkRequest{}), `"name":"_schemas"`)
 		mirror.awaitValues(schemas, "a", "b", "c")
 	})

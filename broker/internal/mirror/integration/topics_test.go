@@ -117,7 +117,7 @@ func TestPauseSurvivesARestart(t *testing.T) {
 		source.fill("t2")
 		mirror = startIn(t, mirror.broker.DataDir())
 		mirror.awaitState("t", mirrorapi.Paused)
-		mirror.refuses(mirrorapi.Promote, named(), "resume first")
+		mirror.refuses(mirrorapi.Promote, named(), "resume --link old first")
 		mirror.refuses(mirrorapi.Resume, named("t2"), `no topic "t2"`)
 		mirror.awaitValues("t", "a", "b", "c")
 		mirror.wantClosed("t")

@@ -14,7 +14,7 @@ func CheckNone(ctx context.Context, tree meta.Tree) error {
 	names, err := Names(ctx, tree)
 	if len(names) > 0 {
 		return fmt.Errorf("the mirror link %s exists, and Apache Kafka would accept writes to its topics; start gregor, "+
-			"run gregor mirror promote or failover and then gregor mirror delete %[1]s, and export again", names[0])
+			"run gregor mirror promote --link %[1]s and then gregor mirror delete %[1]s, and export again", names[0])
 	}
 	return err
 }

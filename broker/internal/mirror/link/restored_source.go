@@ -12,9 +12,9 @@ import (
 )
 
 // OtherClusterAdvice is for a link whose source has another id, and does not continue the one that the link knows.
-const OtherClusterAdvice = "if the address is wrong, correct it with gregor mirror update, and resume the topics; " +
-	"if the source was replaced, or restored with a loss, keep the readable records with gregor mirror failover, or delete the " +
-	"topics here and the link, and create it again"
+const OtherClusterAdvice = "if the address is wrong, update the link's --source, and resume the topics; " +
+	"if the source was replaced, or restored with a loss, fail them over to keep the readable records, or delete " +
+	"them here and the link, and create it again"
 
 // Continues reports whether a broker belongs to a gregor that was restored without a loss from the cluster with an id.
 // It then has another id, but all that was copied from that cluster.

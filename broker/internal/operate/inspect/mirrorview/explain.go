@@ -39,9 +39,12 @@ func Explain(ctx context.Context, c relay.Caller, topic string) []advice.Text {
 func progress(l mirrorapi.Link, t mirrorapi.Topic) advice.Text {
 	switch reason := cmp.Or(t.Reason, l.Reason); {
 	case t.State == mirrorapi.Failed:
-		return advice.Text{"The copy has failed: " + reason + "."}
+		return advice.Textf("The copy has failed: %s. %s says how to go on.", reason,
+			advice.Command("mirror status", advice.Operand(t.Name)))
+	case t.State == mirrorapi.Paused && l.Paused:
+		return advice.Textf("The copy is paused with its link; %s continues it.", advice.Command("mirror resume", "--link", l.Name))
 	case t.State == mirrorapi.Paused:
-		return advice.Textf("The copy is paused; %s continues it.", advice.Command("mirror resume"))
+		return advice.Textf("The copy is paused; %s continues it.", advice.Command("mirror resume", advice.Operand(t.Name)))
 	case t.State == mirrorapi.Stopping:
 		return advice.Text{"The copy is stopping, which needs a leader and enough in-sync replicas for every partition."}
 	case reason != "":

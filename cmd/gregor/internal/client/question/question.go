@@ -17,6 +17,7 @@ import (
 	"gregor/cmd/gregor/internal/client/admin"
 	"gregor/cmd/gregor/internal/client/connect"
 	"gregor/cmd/gregor/internal/term/terminal"
+	"gregor/internal/problem/advice"
 	"gregor/internal/protocol"
 )
 
@@ -82,7 +83,9 @@ func AskBroker[In, Out any](
 
 func decode(resp *protocol.QuestionResponse, answer any) error {
 	if code := kerr.TypedErrorForCode(resp.ErrorCode); code != nil {
-		return refusal{code, cmp.Or(resp.ErrorMessage, code.Description)}
+		var commands advice.Texts
+		_ = json.Unmarshal(resp.Body, &commands) // most errors have no body
+		return refusal{code, commands.For(cmp.Or(resp.ErrorMessage, code.Description))}
 	}
 	if err := json.Unmarshal(resp.Body, answer); err != nil {
 		return fmt.Errorf("cannot read the broker's answer (%w); use the gregor of the broker's version", err)
@@ -128,11 +131,20 @@ func sendToFirst[Broker kmsg.Requestor](
 
 type refusal struct {
 	code    *kerr.Error
-	message string
+	message advice.Text
 }
 
-func (r refusal) Error() string { return terminal.Escape(strings.TrimSuffix(r.message, ".")) }
+func (r refusal) Error() string { return r.Text().String() }
 func (r refusal) Unwrap() error { return r.code }
+
+// Text implements advice.Adviser.
+func (r refusal) Text() (text advice.Text) {
+	for _, piece := range r.message {
+		text = append(text, terminal.Escape(piece))
+	}
+	text[len(text)-1] = strings.TrimSuffix(text[len(text)-1], ".")
+	return text
+}
 
 // WarnOfSilent names the silent brokers on standard error.
 func WarnOfSilent(s *admin.Session, brokers []protocol.Unreachable) {

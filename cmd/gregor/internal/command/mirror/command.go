@@ -128,12 +128,23 @@ func (s *session) linkStatus(ctx context.Context, request mirrorapi.StatusReques
 }
 
 // warnAll prints the warnings that this command has not printed yet.
-func (s *session) warnAll(warnings []string) {
+func (s *session) warnAll(warnings []string) { s.adviseAll(warnings, nil) }
+
+// adviseAll is warnAll for the warnings of a broker, which may have commands.
+func (s *session) adviseAll(warnings []string, commands advice.Texts) {
 	for _, warning := range warnings {
 		if !s.warned[warning] {
 			s.warned[warning] = true
-			s.Warnf("%s", warning)
+			s.Warnf("%s", commands.For(warning))
 		}
+	}
+}
+
+// skipNotices keeps the command from printing a link's notices, which stay true for as long as it exists. Only
+// describe, and the commands that end the copy, repeat them.
+func (s *session) skipNotices(l mirrorapi.Link) {
+	for _, notice := range l.Notices {
+		s.warned[notice] = true
 	}
 }
 

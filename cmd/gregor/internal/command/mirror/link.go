@@ -82,12 +82,17 @@ func (s *session) linkCommand(name, done string, c *cobra.Command) *cobra.Comman
 		case name == mirrorapi.Create && (s.sourceFile == "" || request.Topics == nil):
 			return errors.New("a flag is missing; a link needs --source FILE and --topics PATTERN, where '.*' is every topic")
 		case f.Changed("source"):
-			request.Source, err = s.readSource()
+			request.Source, err = s.readSource(request.Link)
 		}
 		return err
 	}
 	c.RunE = s.runPlan(func(ctx context.Context) error {
 		request.ValidateOnly, _ = f.GetBool("dry-run")
+		if name == mirrorapi.Update {
+			s.selection.Link = request.Link
+			before, _ := s.selectedLink(ctx, false) // the update reports any error
+			s.skipNotices(before)
+		}
 		plan, err := ask[mirrorapi.Plan](ctx, s, name, request)
 		if errors.Is(err, context.DeadlineExceeded) {
 			return advice.Errorf("no answer in %v; this cluster may be waiting for the source, so try a longer "+
@@ -96,8 +101,9 @@ func (s *session) linkCommand(name, done string, c *cobra.Command) *cobra.Comman
 		} else if err != nil {
 			return err
 		}
-		if s.warnAll(plan.Warnings); name == mirrorapi.Create && request.Groups == nil {
-			s.Warnf("%s", inventory.Of(inventory.Offsets, inventory.Promote).Sentence)
+		s.adviseAll(plan.Warnings, plan.Advice)
+		if name == mirrorapi.Create && request.Groups == nil {
+			s.warnOfNoGroups(request)
 		}
 		return s.Execute(ctx, admin.Change{
 			Plan: plan, Show: func(p *terminal.Page) { printPlan(p, plan) },
@@ -106,6 +112,15 @@ func (s *session) linkCommand(name, done string, c *cobra.Command) *cobra.Comman
 		})
 	})
 	return c
+}
+
+func (s *session) warnOfNoGroups(request mirrorapi.LinkRequest) {
+	sentence := inventory.Of(inventory.Offsets, inventory.Promote).Sentence
+	if request.ValidateOnly {
+		s.Warnf("%s", sentence)
+		return
+	}
+	s.Warnf("%s: %s", sentence, advice.Command("mirror update", request.Link, "--groups", ".*"))
 }
 
 // addPattern returns the parser of a flag whose repetitions are alternatives.
@@ -126,7 +141,7 @@ func addPattern(pattern **string) func(string) error {
 	}
 }
 
-func (s *session) readSource() (*mirrorapi.Source, error) {
+func (s *session) readSource(link string) (*mirrorapi.Source, error) {
 	options, err := s.Connection.Other("--source", s.sourceFile)
 	if err != nil {
 		return nil, err
@@ -137,9 +152,9 @@ func (s *session) readSource() (*mirrorapi.Source, error) {
 		return nil, fmt.Errorf("--source: %w", err)
 	}
 	if source.AWS != nil && source.AWS.SessionToken != "" {
-		s.Warnf("the AWS keys are temporary; before they expire, give new ones with %s --source, "+
+		s.Warnf("the AWS keys are temporary; before they expire, put new ones into the file and run %s, "+
 			`or let the brokers renew their own: set gregor.mirror.aws.credentials there, and awsBrokerCredentials="true" here`,
-			advice.Command("mirror update"))
+			advice.Command("mirror update", link, "--source", s.sourceFile))
 	}
 	own, err := s.Connection.Target()
 	hasSecrets := source.Mechanism != "" || source.TLS["ssl.keystore.key"] != ""

@@ -47,9 +47,9 @@ func (s *session) describeCommand() *cobra.Command {
 				return err
 			}
 			for _, l := range report.Links {
-				s.warnAll(l.Warnings)
+				s.adviseAll(l.Warnings, l.Advice)
 			}
-			return s.Print(report, func(p *terminal.Page) { printReport(p, report) })
+			return s.Print(report, func(p *terminal.Page) { printReport(p, report, false) })
 		}),
 	}
 }

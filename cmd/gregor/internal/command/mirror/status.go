@@ -41,9 +41,10 @@ code is 1 if a topic has failed. It needs DESCRIBE on the cluster.`,
 			return err
 		}
 		for _, l := range report.Links {
-			s.warnAll(l.Warnings)
+			s.skipNotices(l)
+			s.adviseAll(l.Warnings, l.Advice)
 		}
-		err = s.Print(report, func(p *terminal.Page) { printReport(p, report) })
+		err = s.Print(report, func(p *terminal.Page) { printReport(p, report, true) })
 		return cmp.Or(err, firstFailure(report.Links...), waitErr)
 	})
 }
@@ -133,7 +134,7 @@ func percentCopied(t mirrorapi.Topic) int {
 	return min(int(100*float64(max(t.Records-t.Lag, 0))/float64(max(t.Records, 1))), 99)
 }
 
-func printReport(p *terminal.Page, report mirrorapi.Report) {
+func printReport(p *terminal.Page, report mirrorapi.Report, countsNotices bool) {
 	if len(report.Links) == 0 {
 		p.Advicef("This cluster has no link; %s makes one.", advice.Command("mirror create"))
 	}
@@ -155,10 +156,29 @@ func printReport(p *terminal.Page, report mirrorapi.Report) {
 		if len(l.Pending) > 0 {
 			p.Linef("Not copied yet: %s", strings.Join(l.Pending, ", "))
 		}
+		if countsNotices && len(l.Notices) > 0 {
+			p.Advicef("%s about what the link leaves out: %s", terminal.Count(len(l.Notices), "notice"),
+				advice.Command("mirror describe", l.Name))
+		}
 		printTopics(p, l.Topics)
+		printFailed(p, l)
 		for _, t := range l.Topics {
 			printPartitions(p, t)
 		}
+	}
+}
+
+// printFailed offers commands for the failed topics only. Without names, a failover would end the whole link.
+func printFailed(p *terminal.Page, l mirrorapi.Link) {
+	failed := mirrorapi.Selection{Link: l.Name}
+	for _, t := range l.Topics {
+		if t.State == mirrorapi.Failed {
+			failed.Topics = append(failed.Topics, t.Name)
+		}
+	}
+	if len(failed.Topics) > 0 {
+		p.Advicef("To try again: %s", advice.Command("mirror resume", failed.Args()...))
+		p.Advicef("To end the copy and keep what is readable: %s", advice.Command("mirror failover", failed.Args()...))
 	}
 }
 

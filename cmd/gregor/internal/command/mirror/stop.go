@@ -100,7 +100,7 @@ func (o *stopping) run(ctx context.Context) (err error) {
 	if o.link, err = o.linkStatus(ctx, request); err != nil {
 		return err
 	}
-	o.warnAll(o.link.Warnings)
+	o.adviseAll(o.link.Warnings, o.link.Advice)
 	if o.question == mirrorapi.Failover {
 		o.warnBeforeFailover()
 	}
@@ -156,7 +156,7 @@ func (o *stopping) begin(ctx context.Context) ([]string, error) {
 	request := mirrorapi.StopRequest{Selection: o.selection, QuietMs: o.quiet.Milliseconds(), KeepOffsets: o.keepOffsets}
 	request.Reopen = o.reopen
 	var result mirrorapi.Result
-	noticed := time.Now()
+	noticed, advised := time.Now(), false
 	err := await(ctx, o.wait, func(ctx context.Context) (obstacle string, err error) {
 		result, err = ask[mirrorapi.Result](ctx, o.session, o.question, request)
 		if obstacle = strings.Join(result.Waiting, "; "); err != nil {
@@ -165,17 +165,27 @@ func (o *stopping) begin(ctx context.Context) ([]string, error) {
 		if obstacle != "" && time.Since(noticed) > noticeInterval {
 			noticed = time.Now()
 			fmt.Fprintln(o.Err, "Waiting: "+terminal.Escape(obstacle))
+			if len(result.Waiting) > 0 && !advised {
+				advised = true
+				fmt.Fprintln(o.Err, o.Advicef("%s", o.waysOn()))
+			}
 		}
 		return obstacle, err
 	})
 	switch {
 	case errors.Is(err, errGaveUp) && len(result.Waiting) > 0:
-		err = fmt.Errorf("%w; nothing was changed", err)
+		err = advice.Errorf("%w; nothing was changed. %s", err, o.waysOn())
 	case errors.Is(err, errGaveUp):
 		err = advice.Errorf("%w; %s shows whether the stop has begun", err, advice.Command("mirror status"))
 	}
-	o.warnAll(result.Warnings)
+	o.adviseAll(result.Warnings, result.Advice)
 	return admin.Unique(result.Topics), err
+}
+
+// waysOn is for a promotion that waits. A failover never does.
+func (o *stopping) waysOn() advice.Text {
+	return advice.Textf("A promotion needs a source whose clients have stopped. If you cannot stop them, or the source "+
+		"is lost, give up what has not been copied with %s", advice.Command("mirror failover", o.selection.Args()...))
 }
 
 func (o *stopping) awaitPromoted(ctx context.Context, topics []string) error {

@@ -54,7 +54,9 @@ func (p *pair) verify(ctx context.Context, last int64) error {
 	if compared.Reason != "" {
 		p.Warnf("only records are compared anew, because the link cannot read its source: %s", compared.Reason)
 	}
-	p.warnAll(slices.DeleteFunc(compared.Warnings, func(text string) bool { return slices.Contains(result.Missing, text) }))
+	p.skipNotices(compared)
+	isMissing := func(text string) bool { return slices.Contains(result.Missing, text) }
+	p.adviseAll(slices.DeleteFunc(compared.Warnings, isMissing), compared.Advice)
 	var jobs []*records.Comparison
 	for _, t := range p.link.Topics {
 		v, err := p.planComparisons(t, last)
@@ -65,7 +67,8 @@ func (p *pair) verify(ctx context.Context, last int64) error {
 	}
 	for _, name := range compared.Pending {
 		v := &verifiedTopic{Name: name}
-		v.differsf("%s is not being copied; gregor mirror status gives the cause", name)
+		v.differsf("%s", compared.Advice.Addf("%s is not being copied; %s gives the cause", name,
+			advice.Command("mirror describe", compared.Name)))
 		result.Topics = append(result.Topics, v)
 	}
 	if err := runAll(ctx, p.session, "Comparing", jobs, (*records.Comparison).Run); err != nil {
@@ -87,7 +90,7 @@ func (p *pair) verify(ctx context.Context, last int64) error {
 			page.Row(v.Name, v.Equal, v.Compacted, v.Lag, len(v.Differences))
 		}
 		for _, difference := range differences {
-			page.Linef("%s", difference)
+			page.Advicef("%s", compared.Advice.For(difference))
 		}
 	})
 	if err == nil && len(differences) > 0 {
