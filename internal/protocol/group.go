@@ -50,6 +50,7 @@ const (
 	Healthy  Verdict = "healthy"
 	Idle     Verdict = "idle" // a group without members and without lag
 	Unknown  Verdict = "unknown"
+	Behind   Verdict = "behind"    // with a backlog that is no reason for a warning, or not yet
 	Affected Verdict = "affected"  // by a problem of the group, such as lost records or failed jobs
 	HeldBack Verdict = "held_back" // by an open transaction
 	Slow     Verdict = "slow"

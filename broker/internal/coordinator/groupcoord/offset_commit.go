@@ -41,6 +41,7 @@ func (c *Coordinator) handleOffsetCommit(_ context.Context, req api.Request) wir
 	} else {
 		w.deadline = time.Now().Add(c.config.Settings.OffsetsCommitTimeout)
 		p.Event(r.Group, func(m *machine, at group.Instant) group.Effects {
+			commit.Foreign = commit.Generation < 0 && m.summary().ProtocolType != ""
 			w.reset = c.detectReset(req, m, commit)
 			return m.commitTo(at, w.topics, commit, func() group.Effects { return m.Commit(at, w, commit) })
 		})

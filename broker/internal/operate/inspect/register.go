@@ -115,7 +115,7 @@ func Register(r *relay.Registry, p Parts) (recorder *history.Recorder, reporter 
 	reporter = brokerview.Register(r, brokerview.Config{
 		Version: p.Version, ClusterID: p.ClusterID, Catalog: p.Catalog, Dirs: p.Dirs, Disks: p.Disks, Quorum: p.Quorum,
 		Listeners: p.Listeners, InterBrokerListener: conf.InterBrokerListener, History: recorder, Now: p.MachineNow,
-		NodeID: p.NodeID, Settings: p.Settings, Checks: p.Problems, HasACLs: p.ACLs != nil,
+		NodeID: p.NodeID, Settings: p.Settings, Checks: p.Problems, HasACLs: p.ACLs != nil, SampleEnds: explainer.SampleEnds,
 	})
 	topicview.Register(r, topicview.Config{
 		Catalog: p.Catalog, Cluster: p.Cluster, Settings: p.Settings, Maintenance: p.Maintenance,

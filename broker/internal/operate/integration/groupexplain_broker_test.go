@@ -177,7 +177,7 @@ func TestTransactionsAndTrouble(t *testing.T) {
 	kafkatest.WantCode(t, "the same offset", c.CommitOffset("stuck", "stuck", 0), nil)
 	await(f.Broker, "stuck", "may be a bookmark")
 	commitAsReader(c, "stuck", "stuck", 0)
-	await(f.Broker, "stuck", "not advancing: its offset in stuck-0 has stayed at 0 for 1 h", "0 records a second arrive")
+	await(f.Broker, "stuck", "not advancing: its offset in stuck-0 has stayed at 0 for 1 h", "0 records a second have arrived")
 	await(f.Broker, "aborted", "idle: it has nothing to read")
 	troubled, _, err := groupexplain.Troubled(t.Context(), callerOn(f.Broker, "admin"))
 	if err != nil || len(troubled) != 2 || troubled[0].Group != "stuck" || troubled[1].Problem != groupexplain.Inactive {
@@ -259,7 +259,7 @@ func TestGroupExplanationInCluster(t *testing.T) {
 		produceTo(other.Dial(), "t", 0)
 		c := coordinator.Dial()
 		waittest.For(t, func() bool { return c.CommitOffset(id, "t", 0) == 0 })
-		e := await(other, id, "it keeps up", "Its lag is 1 record")
+		e := await(other, id, "has not moved yet", "Its lag is 1 record")
 		if e.Coordinator != node {
 			t.Errorf("got %+v", e)
 		}

@@ -121,6 +121,8 @@ type Commit struct {
 	Generation int32
 	Version    int16 // of the request; negative for the coordinator's own commit, which members do not prevent
 	Offsets    []PartitionOffset
+	// Foreign says that the group's consumers are members, and the sender is none, as in a reset.
+	Foreign bool
 }
 
 // State of a group.

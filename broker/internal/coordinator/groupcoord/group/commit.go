@@ -36,9 +36,9 @@ func (g *Store) Commit(at Instant, w Waiter, c *Commit) Effects {
 		s.done(w, nil)
 		return s.Effects
 	}
-	offsets := append([]PartitionOffset(nil), c.Offsets...)
+	offsets, foreign := append([]PartitionOffset(nil), c.Offsets...), c.Foreign
 	seq := g.write(&s, g.commitRecords(offsets), func(s *step, err *kerr.Error) {
-		g.committed(s.seq, offsets, err)
+		g.committed(s.seq, offsets, foreign, err)
 		s.done(w, commitError(err))
 	})
 	for i := range offsets {
@@ -77,12 +77,12 @@ func commitError(err *kerr.Error) *kerr.Error {
 }
 
 // committed makes offsets visible, or forgets them.
-func (g *Store) committed(seq uint64, offsets []PartitionOffset, err *kerr.Error) {
+func (g *Store) committed(seq uint64, offsets []PartitionOffset, foreign bool, err *kerr.Error) {
 	for i := range offsets {
 		p := offsets[i].Partition
 		e := g.entry(p)
 		if err == nil {
-			g.place(p, offsets[i].Offset, seq)
+			g.place(p, offsets[i].Offset, seq, foreign)
 		}
 		g.settle(p, e, seq)
 	}

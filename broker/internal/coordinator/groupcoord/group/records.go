@@ -201,7 +201,7 @@ func (g *Group) Replay(k Key, value []byte) error {
 		}
 		o.TopicID = k.TopicID
 		g.seq++
-		g.place(k.Partition, o, g.seq)
+		g.place(k.Partition, o, g.seq, g.state == Empty && g.protocolType != "")
 	case k.Kind == GroupKind:
 		return g.replayGroup(value)
 	}

@@ -9,7 +9,7 @@ func TestRemovalsDoNotCopyOtherOffsets(t *testing.T) {
 	allocations := func(topics int) float64 {
 		g := New("g", &Config{})
 		for i := range topics {
-			g.place(Partition{Topic: fmt.Sprint("t", i)}, Offset{}, 1)
+			g.place(Partition{Topic: fmt.Sprint("t", i)}, Offset{}, 1, false)
 		}
 		return testing.AllocsPerRun(3, func() {
 			g.RemoveTopic(Instant{}, "other", func([16]byte) bool { return true })

@@ -129,7 +129,7 @@ func (g *Store) EndTxn(at Instant, producer int64, commit bool) Effects {
 	for p, list := range offsets {
 		if commit {
 			o := list[len(list)-1]
-			g.place(p, o.offset, o.place)
+			g.place(p, o.offset, o.place, false)
 		}
 		g.countTopic(p.Topic, -1)
 	}
@@ -137,14 +137,16 @@ func (g *Store) EndTxn(at Instant, producer int64, commit bool) Effects {
 	return s.Effects
 }
 
-// place makes a durable offset visible, unless a later one is.
-func (g *Store) place(p Partition, o Offset, place uint64) {
+// place makes a durable offset visible, unless a later one is. foreign is that of Commit.
+func (g *Store) place(p Partition, o Offset, place uint64, foreign bool) {
 	e := g.entry(p)
 	if e.has && e.place > place {
 		return
 	}
 	if commit := (grouphistory.Point{Offset: o.Offset, At: o.Committed}); e.has {
-		e.progress.Commit(e.stored.Offset, commit)
+		// A consumer takes the epoch from the records that it has read, which a tool has not.
+		lostEpoch := e.stored.LeaderEpoch >= 0 && o.LeaderEpoch < 0
+		e.progress.Commit(e.stored.Offset, commit, foreign || lostEpoch)
 		if o.Offset == e.stored.Offset && o.Metadata != e.stored.Metadata {
 			e.progress.Annotated = o.Committed
 		}

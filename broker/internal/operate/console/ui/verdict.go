@@ -26,7 +26,7 @@ func VerdictClass(v groupexplain.Verdict) string {
 	switch v {
 	case groupexplain.Healthy:
 		return "ok"
-	case groupexplain.Affected, groupexplain.HeldBack, groupexplain.Slow:
+	case groupexplain.Behind, groupexplain.Affected, groupexplain.HeldBack, groupexplain.Slow:
 		return "warn"
 	case groupexplain.Stuck, groupexplain.Gone:
 		return "bad"

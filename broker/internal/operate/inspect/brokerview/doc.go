@@ -8,5 +8,5 @@
 // transactions. Measurements can wait for a disk or another broker, so probes and commands get those of the last
 // [Reporter.Sample]. The console makes its own, with the user's rights.
 //
-// The package has no locks. Its one goroutine is that of [Reporter.Start].
+// The package has no locks. Its two goroutines are those of [Reporter.Start].
 package brokerview

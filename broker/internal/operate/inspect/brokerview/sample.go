@@ -17,16 +17,33 @@ import (
 // When Sample runs.
 const firstSample, sampleInterval = 15 * time.Second, time.Minute
 
-// Start calls Sample regularly and after each wake, until stop is called.
+// Start calls SampleEnds and Sample regularly, and Sample also after each wake, until stop is called.
 func (a *Reporter) Start(supervisor *jobs.Supervisor, wake <-chan struct{}) (stop func()) {
 	job := supervisor.Job(jobs.Spec{Symptom: "disks, groups and transactions cannot be checked", Fix: jobs.FixDisk})
 	ctx, cancel := context.WithCancel(context.Background())
 	var running sync.WaitGroup
 	sample := skipAfterPause(a.Sample)
 	running.Go(func() { job.Run(ctx, jobs.Schedule{First: firstSample, Every: sampleInterval, Wake: wake}, sample) })
+	running.Go(func() { a.followEnds(ctx) })
 	return func() {
 		cancel()
 		running.Wait()
+	}
+}
+
+// followEnds calls SampleEnds regularly until ctx ends.
+func (a *Reporter) followEnds(ctx context.Context) {
+	ticker := time.NewTicker(groupexplain.SampleInterval)
+	defer ticker.Stop()
+	for {
+		select {
+		case <-ctx.Done():
+			return
+		case <-ticker.C:
+		}
+		if !problem.List(a.Checks()).Has(problem.DiskStalled) { // as in Sample
+			a.SampleEnds(ctx)
+		}
 	}
 }
 

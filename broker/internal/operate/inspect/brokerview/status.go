@@ -37,6 +37,8 @@ type Config struct {
 	Checks              func() []problem.Problem
 	// HasACLs says that a user who may see a group may lack the right to see its topics.
 	HasACLs bool
+	// SampleEnds is that of groupexplain.Config.
+	SampleEnds func(context.Context)
 }
 
 const (

@@ -6,6 +6,7 @@ import (
 	"sync"
 	"time"
 
+	"gregor/broker/internal/coordinator/groupcoord"
 	"gregor/broker/internal/coordinator/groupcoord/group"
 	"gregor/broker/internal/coordinator/groupcoord/grouphistory"
 	"gregor/broker/internal/coordinator/groupcoord/lag"
@@ -15,11 +16,14 @@ import (
 	"gregor/broker/internal/replication/replica"
 )
 
+// SampleInterval is how often [Config.SampleEnds] should be called.
+const SampleInterval = 10 * time.Second
+
 // keepTimelines is how long a timeline that nobody adds to is kept, at least.
 const keepTimelines = 15 * time.Minute
 
 // Arrivals remembers when this broker saw the ends of partitions grow. The timestamps of records cannot tell that,
-// because producers choose them. Each question adds to it, and the health check asks every minute.
+// because producers choose them. Each question adds to it, and so does [Config.SampleEnds].
 //
 // A record that was there at the first look counts as having arrived then. So a restart or a move of the coordinator
 // can delay a warning, but cannot cause one. Arrivals is safe for concurrent use.
@@ -41,10 +45,18 @@ type timelineKey struct {
 
 // flow is what Arrivals knows about a group in one partition. A rate that is not known is nil.
 type flow struct {
-	waited             time.Duration // since the next record to read arrived
-	unseen             bool          // that record was there at the first look, so it may have waited longer
-	produced, finished *float64      // in records per second; finished is only for share groups
+	waited time.Duration // since the next record to read arrived; in doubt too short, as an alarm needs it
+	likely time.Duration // the best guess at that, for the description
+	unseen bool          // that record was there at the first look, so it may have waited longer
+	// produced and finished are in records per second, over a time that grows with the wait. finished is only for share
+	// groups.
+	produced, finished *float64
+	pace               pace
 }
+
+// alarmSpan returns the time over which produced and finished are measured. Half of the wait leaves out the burst that a
+// backfill began with, and evens out later ones.
+func (f flow) alarmSpan() time.Duration { return min(max(f.waited/2, grouphistory.Window), time.Hour) }
 
 // waitText puts a wait of the next record into words.
 func (f flow) waitText(waited time.Duration) string {
@@ -114,23 +126,54 @@ func waitingFrom(committed, start, next int64) int64 {
 	return next
 }
 
-// flow takes the end of a measured partition of a group.
-func (a *Arrivals) flow(g *groupview.Group, p *groupview.Partition, stored *replica.Partition) (f flow) {
+// addFlow takes the end of a measured partition of a group, and gives the group its flow there.
+func (a *Arrivals) addFlow(g *facts, p *groupview.Partition, stored *replica.Partition) {
 	a.mu.Lock()
 	defer a.mu.Unlock()
-	now := a.turn()
-	ends := a.add(stored, "", mark{*p.End, now})
+	end := mark{*p.End, a.turn()}
+	ends := a.add(stored, "", end)
+	var f flow
 	if p.Next != nil && isBehind(p) {
-		f.waited = ends.sincePassing(waitingFrom(*p.Offset, *p.Start, *p.Next))
+		from := waitingFrom(*p.Offset, *p.Start, *p.Next)
+		f.waited, f.likely = ends.sincePassing(from), ends.likelyWait(from, p.Millis)
 		f.unseen = *p.Next < ends[0].offset
 	}
-	// Half of the wait leaves out the burst that a backfill began with, and evens out later ones.
-	over := min(max(f.waited/2, grouphistory.Window), time.Hour)
-	f.produced = ends.rate(over, p.Skips.Count)
-	if g.Type == shareType && p.Records != nil {
-		f.finished = a.add(stored, g.ID, mark{*p.End - *p.Records, now}).rate(over, p.Skips.Count)
+	f.produced = rate(ends.before(f.alarmSpan()), end, p.Skips)
+	if g.view.Type == shareType && p.Records != nil {
+		done := mark{*p.End - *p.Records, end.at}
+		finished := a.add(stored, g.view.ID, done)
+		f.finished = rate(finished.before(f.alarmSpan()), done, p.Skips)
+		f.pace = measurePace(finished.before(paceSpan), done, ends, p.Skips)
+	} else if from, to, ok := g.paceWindow(p, f.likely); ok {
+		f.pace = measurePace(from, to, ends, p.Skips)
 	}
-	return f
+	g.flows[key(p)] = f
+}
+
+// SampleEnds notes the ends of the partitions that this broker's groups are reading. Without it, the first question
+// about a group could not tell how fast its records arrive.
+func (c Config) SampleEnds(ctx context.Context) {
+	var readings []lag.Reading
+	seen, now := make(map[group.Partition]bool), c.Arrivals.now()
+	c.Groups.ViewAll(func(v groupcoord.View) {
+		hasMembers := v.Summary().Members > 0
+		for at, commit := range v.Commits {
+			if seen[at] || (!hasMembers && now.Sub(time.UnixMilli(commit.At)) > keepTimelines) {
+				continue
+			}
+			seen[at] = true
+			if p := c.partition(at); p != nil {
+				readings = append(readings, lag.Reading{Position: lag.Position{Partition: p, Offset: -1}})
+			}
+		}
+	})
+	if len(readings) == 0 {
+		return
+	}
+	ctx, cancel := context.WithTimeout(ctx, searchTime)
+	defer cancel()
+	c.Source.Meter().Read(ctx, readings, 0)
+	c.Arrivals.waits(readings)
 }
 
 // addFlows tells the groups when their records arrived.
@@ -140,7 +183,7 @@ func (c Config) addFlows(ctx context.Context, caller relay.Caller, groups ...*fa
 		for i := range f.view.Partitions {
 			p := &f.view.Partitions[i]
 			if stored := c.partition(key(p)); stored != nil && p.End != nil {
-				f.flows[key(p)] = c.Arrivals.flow(&f.view, p, stored)
+				c.Arrivals.addFlow(f, p, stored)
 			}
 		}
 		c.addUncommitted(ctx, caller, f)

@@ -4,19 +4,14 @@ import (
 	"context"
 	"fmt"
 	"slices"
-	"time"
 
 	"gregor/broker/internal/core/api"
 	"gregor/broker/internal/core/prose"
 	"gregor/broker/internal/core/relay"
-	"gregor/broker/internal/operate/inspect/groupview"
 	"gregor/internal/problem"
 	"gregor/internal/problem/advice"
 	"gregor/internal/protocol"
 )
-
-// newJobTime is for how long a job is too new to have anything to do with locks that have expired.
-const newJobTime = 15 * time.Second
 
 // backlogNotes puts the problems and the queues of a group into sentences, and adds their commands to commands.
 func backlogNotes(b protocol.Backlog, commands *advice.Texts) (notes []string) {
@@ -38,18 +33,6 @@ func backlogNotes(b protocol.Backlog, commands *advice.Texts) (notes []string) {
 			prose.Count(b.ExpiredLocks, "lock")))
 	}
 	return slices.Compact(notes)
-}
-
-// withExpiredLocks replaces a healthy finding on a partition of a share group that lets locks expire and finishes nothing.
-func (f *facts) withExpiredLocks(p *groupview.Partition, o finding) finding {
-	flow := f.flows[key(p)]
-	finishes := flow.finished != nil && *flow.finished > 0
-	isNew := flow.waited < newJobTime && !flow.unseen
-	if o.verdict != Healthy || f.backlog.ExpiredLocks == 0 || finishes || isNew {
-		return o
-	}
-	return found(Unknown, flow.waited, "locks have expired, %s has %s, and none was seen to finish lately",
-		partitionName(p.Topic, p.Partition), prose.Count(*p.Records, "unfinished record"))
 }
 
 func hasProblem(b protocol.Backlog, kind problem.Kind) bool {

@@ -10,7 +10,6 @@ import (
 
 	"github.com/dustin/go-humanize"
 
-	"gregor/broker/internal/coordinator/groupcoord/grouphistory"
 	"gregor/broker/internal/core/prose"
 	"gregor/broker/internal/operate/inspect/groupview"
 	"gregor/broker/internal/operate/inspect/txnview"
@@ -72,7 +71,7 @@ func (f *facts) judgeAll(names namer) []judged {
 			o.urgency = warning
 		}
 		// An alert fires only if the verdict stays the same while the consumer joins and dies.
-		if looping && (o.verdict == Unknown || o.verdict == Gone) {
+		if looping && (o.verdict == Unknown || o.verdict == Behind || o.verdict == Gone) {
 			o = loop
 		}
 		consumers[i] = f.conclude(&c, names.name(m.Member), o)
@@ -107,48 +106,33 @@ func (f *facts) evidence(partitions []*groupview.Partition) Consumer {
 	measured := slices.ContainsFunc(partitions, func(p *groupview.Partition) bool { return p.Records != nil })
 	hasLag, hasAge, hasConsumed, hasProduced := measured, measured, measured, measured
 	for _, p := range partitions {
-		if commit, ok := f.commits[key(p)]; ok {
+		if commit, ok := f.commits[key(p)]; ok && (!commit.WasReset || commit.At > commit.Moved) {
 			committed, moved = max(committed, commit.At), max(moved, commit.Moved)
 		}
 		if hasLag = hasLag && p.Unmeasured == 0; p.Records == nil {
 			continue
 		}
 		lag, age, hasAge = lag+*p.Records+f.heldBack(p), max(age, valueOf(p.Millis)), hasAge && p.Millis != nil
-		rate, ok := f.consumeRate(p)
-		consumed, hasConsumed = consumed+rate, hasConsumed && ok
-		if arriving := f.flows[key(p)].produced; arriving != nil {
-			produced += *arriving
-		} else {
-			hasProduced = false
+		switch flow := f.flows[key(p)]; {
+		case flow.pace.read != nil:
+			consumed += *flow.pace.read
+			produced += *flow.pace.arrived
+		case flow.produced != nil:
+			produced += *flow.produced
+			hasConsumed = false
+		default:
+			hasConsumed, hasProduced = false, false
 		}
 	}
 	c.LastCommit = known(f.now().Add(-f.since(committed)), committed > 0)
 	c.LastAdvance = known(f.now().Add(-f.since(moved)), moved > 0)
 	c.Lag, c.LagMillis = known(lag, hasLag), known(age, hasLag && hasAge)
 	c.ConsumeRate, c.ProduceRate = known(consumed, hasLag && hasConsumed), known(produced, hasLag && hasProduced)
-	if c.ConsumeRate != nil && c.ProduceRate != nil && consumed > produced {
+	if c.ConsumeRate != nil && c.ProduceRate != nil && consumed > produced && !areAlike(consumed, produced) {
 		seconds := float64(lag) / (consumed - produced)
 		c.CatchUpMillis = known(int64(seconds*1000), seconds < maxCatchUp.Seconds())
 	}
 	return c
-}
-
-// consumeRate returns the offsets per second by which the commits of a partition have advanced.
-func (f *facts) consumeRate(p *groupview.Partition) (rate float64, ok bool) {
-	if finished := f.flows[key(p)].finished; finished != nil {
-		return *finished, true
-	}
-	commit, ok := f.commits[key(p)]
-	span := f.since(commit.Base.At) - f.since(commit.At)
-	switch {
-	case !ok:
-		return 0, false
-	case f.since(commit.Moved) >= commit.Rhythm.Patience():
-		return 0, true
-	case span < minRateSpan, span > 2*grouphistory.Window+commit.Rhythm.Patience(): // an outage would distort it
-		return 0, false
-	}
-	return float64(p.Skips.Count(commit.Base.Offset, commit.Offset)) / span.Seconds(), true
 }
 
 // conclude gives a consumer its verdict and its text.
@@ -156,11 +140,8 @@ func (f *facts) conclude(c *Consumer, name string, o finding) judged {
 	if problems := f.backlog.Problems; len(problems) > 0 && rank(o.verdict) < rank(Affected) {
 		o = finding{verdict: Affected, reason: problems[0].Cause, urgency: o.urgency}
 	}
-	if o.catchingUp && c.CatchUpMillis != nil {
-		o.reason += ", and will catch up in about " + prose.Duration(time.Duration(*c.CatchUpMillis)*time.Millisecond)
-	}
 	c.Verdict, c.StuckAt, c.Reason = o.verdict, o.stuckAt, paragraph(o.reason+".")
-	if o.verdict != Healthy && o.verdict != Slow {
+	if !isReading(o.verdict) {
 		c.CatchUpMillis = nil // the rates of the past do not last
 	}
 	sentences := []string{fmt.Sprintf("%s is %s: %s.", name, o.verdict.Label(), o.reason)}
@@ -172,6 +153,7 @@ func (f *facts) conclude(c *Consumer, name string, o finding) judged {
 	}
 	if pace := paceText(c); pace != "" {
 		c.Reason += " " + pace
+		sentences = append(sentences, pace)
 	}
 	if valueOf(c.Lag) > 0 {
 		sentences = append(sentences, f.lagText(c))
@@ -202,26 +184,7 @@ func (f *facts) lagText(c *Consumer) string {
 	if c.LagMillis != nil && c.Verdict != Slow { // the reason for that verdict has the age
 		text += " and " + prose.Duration(time.Duration(*c.LagMillis)*time.Millisecond) + " by their timestamps"
 	}
-	switch {
-	case c.Verdict == Healthy || c.ProduceRate == nil:
-		return text + "."
-	case c.Verdict != Slow || c.ConsumeRate == nil:
-		return fmt.Sprintf("%s, and %s records a second arrive.", text, rateText(*c.ProduceRate))
-	}
-	return text + ". " + paceText(c)
-}
-
-// paceText says whether a slow consumer catches up. It is empty for others, and if a rate is not known.
-func paceText(c *Consumer) string {
-	if c.Verdict != Slow || c.ConsumeRate == nil || c.ProduceRate == nil {
-		return ""
-	}
-	outlook := "is not catching up"
-	if c.CatchUpMillis != nil {
-		outlook = "will catch up in about " + prose.Duration(time.Duration(*c.CatchUpMillis)*time.Millisecond)
-	}
-	return fmt.Sprintf("It reads %s records a second while %s arrive, so it %s.",
-		rateText(*c.ConsumeRate), rateText(*c.ProduceRate), outlook)
+	return text + "."
 }
 
 func (f *facts) ago(t time.Time) string { return prose.Duration(f.now().Sub(t)) + " ago" }

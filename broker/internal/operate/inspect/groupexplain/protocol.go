@@ -20,6 +20,7 @@ const (
 	Healthy  = protocol.Healthy
 	Idle     = protocol.Idle
 	Unknown  = protocol.Unknown
+	Behind   = protocol.Behind
 	Affected = protocol.Affected
 	HeldBack = protocol.HeldBack
 	Slow     = protocol.Slow

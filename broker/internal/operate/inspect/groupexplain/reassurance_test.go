@@ -30,15 +30,15 @@ func TestHealthyDoesNotHideUnreadRecords(t *testing.T) {
 		notes int
 	}{
 		"locks expire":             {consumer(30, 70*s, 0, share, expired, finishing(0)), Unknown, unfinished, 1},
-		"locks expire, no rate":    {consumer(30, 70*s, 0, share, expired), Unknown, unfinished, 1},
+		"locks expire, no rate":    {consumer(30, 70*s, 0, share, expired), Unknown, "not been measured", 1},
 		"one worker was lost":      {consumer(30, 70*s, 0, share, expired, finishing(2)), Healthy, "keeps up", 1},
 		"a new job after the loss": {consumer(1, s, 0, share, expired, finishing(0)), Healthy, "keeps up", 1},
-		"a long job":               {consumer(30, 70*s, 0, share, finishing(0)), Healthy, "keeps up", 0},
+		"a long job":               {consumer(30, 70*s, 0, share, finishing(0)), Unknown, unfinished, 0},
 
 		"skipped":         {consumer(0, 0, s, withoutCommit(50)), Unknown, leftOut, 1},
 		"skipped, busy":   {consumer(5, s, s, withoutCommit(50)), Unknown, leftOut, 1},
 		"just assigned":   {consumer(0, 0, s, withoutCommit(50), restarting(s)), Unknown, leftOut, 0},
-		"backfill":        {consumer(9000, 5*m, s, producing(25), withoutCommit(50)), Healthy, "50 records in orders-1", 1},
+		"backfill":        {consumer(9000, 5*m, s, producing(25), withoutCommit(50)), Behind, "will catch up", 1},
 		"empty partition": {consumer(0, 0, s, withoutCommit(0)), Healthy, "it has read everything.", 0},
 	} {
 		e := tt.facts.explanation()

@@ -3,6 +3,7 @@ package groupexplain
 import (
 	"fmt"
 	"strings"
+	"time"
 
 	"gregor/broker/internal/core/prose"
 	"gregor/broker/internal/operate/inspect/groupview"
@@ -19,11 +20,32 @@ func (f *facts) standstill(p *groupview.Partition) finding {
 	return finding{verdict: Stuck, weight: f.flows[key(p)].waited, age: valueOf(p.Millis), urgency: warning, stalledIn: p}
 }
 
-// doubtfulStandstill returns the finding for a standstill that may be no fault, with a sentence that says why.
-func (f *facts) doubtfulStandstill(p *groupview.Partition, why string) finding {
+// judgeStandstill reports whether an offset has stood still for long enough to tell somebody. A standstill that may be
+// no fault gets a note with the reason for the doubt.
+func (f *facts) judgeStandstill(p *groupview.Partition, name string, active time.Duration) (finding, bool) {
+	commit, stalled, patience := f.commits[key(p)], min(f.stalled(p), active), f.patience(p)
+	var doubt string
+	switch {
+	case f.view.Type == shareType || stalled < stuckAfter:
+		return finding{}, false
+	case stalled >= patience && commit.InTransaction:
+		return found(HeldBack, stalled, "its new offset in %s is part of a transaction that is still open", name), true
+	case f.waitsAsUsual(p):
+		return finding{}, false
+	case commit.Annotated > commit.Moved && f.since(commit.Annotated) < patience:
+		doubt = "The metadata of its commits keeps changing, so it may keep its progress there"
+	case len(f.Members) == 0 && !commit.Rhythm.Begun() && !commit.HasEpoch:
+		doubt = "It is not a member and has never been seen to read, so the offset may be a bookmark"
+	case stalled >= patience:
+		o := f.standstill(p)
+		o.reason = ". " + pauseOrHang
+		return o, true
+	case !commit.Rhythm.Known():
+		doubt = "It has committed too seldom to tell whether that is usual"
+	}
 	o := f.standstill(p)
-	o.verdict, o.urgency, o.reason = Unknown, note, ". "+why
-	return o
+	o.verdict, o.urgency, o.reason = Unknown, note, ". "+doubt
+	return o, doubt != ""
 }
 
 // locate completes the worst standstill among a consumer's partitions.

@@ -1,9 +1,12 @@
 package groupexplain
 
 import (
+	"math"
 	"slices"
 	"sort"
 	"time"
+
+	"gregor/log/skipped"
 )
 
 // Two marks of a timeline may be minSpacing apart, or their age divided by resolution. A week then needs about 60.
@@ -53,15 +56,47 @@ func (t timeline) sincePassing(offset int64) time.Duration {
 	return time.Duration(now-at) * time.Millisecond
 }
 
-// rate returns the growth per second over at least the given time, or over the whole timeline if that is shorter. count
-// gives the records between two offsets. The result is nil if the timeline is too short for a rate.
-func (t timeline) rate(over time.Duration, count func(from, to int64) int64) *float64 {
-	last := t[len(t)-1]
-	i := sort.Search(len(t), func(i int) bool { return t[i].at > last.at-over.Milliseconds() })
-	first := t[max(i-1, 0)]
-	span := time.Duration(last.at-first.at) * time.Millisecond
+// likelyWait is the best guess where sincePassing is cautious. age is that of the record by its timestamp, or nil. The
+// producer chooses that, so it counts only if it fits between the marks. A timestamp in the future has the age 0.
+func (t timeline) likelyWait(offset int64, age *int64) time.Duration {
+	i := sort.Search(len(t), func(i int) bool { return t[i].offset > offset })
+	if i == len(t) {
+		return 0
+	}
+	now := t[len(t)-1].at
+	wait := now - t[i].at
+	switch {
+	case age != nil && *age >= max(wait, 1) && (i == 0 || *age <= now-t[i-1].at):
+		wait = *age
+	case i > 0:
+		share := (float64(t[i].offset-offset) - 0.5) / float64(t[i].offset-t[i-1].offset)
+		wait += int64(share * float64(t[i].at-t[i-1].at))
+	}
+	return time.Duration(wait) * time.Millisecond
+}
+
+// at returns the value at a time, which it first moves into the span of the timeline.
+func (t timeline) at(when int64) mark {
+	i := sort.Search(len(t)-1, func(i int) bool { return t[i].at >= when })
+	if i == 0 || t[i].at <= when {
+		return t[i]
+	}
+	share := float64(t[i].at-when) / float64(t[i].at-t[i-1].at)
+	return mark{t[i].offset - int64(math.Round(share*float64(t[i].offset-t[i-1].offset))), when}
+}
+
+// before returns the last mark that is at least the given time old, or else the first.
+func (t timeline) before(d time.Duration) mark {
+	limit := t[len(t)-1].at - d.Milliseconds()
+	i := sort.Search(len(t), func(i int) bool { return t[i].at > limit })
+	return t[max(i-1, 0)]
+}
+
+// rate returns the records per second between two marks, or nil if they are too close for that.
+func rate(from, to mark, skips skipped.Ranges) *float64 {
+	span := time.Duration(to.at-from.at) * time.Millisecond
 	if span < minRateSpan {
 		return nil
 	}
-	return new(float64(count(first.offset, last.offset)) / span.Seconds())
+	return new(float64(skips.Count(from.offset, to.offset)) / span.Seconds())
 }

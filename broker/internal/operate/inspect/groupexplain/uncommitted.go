@@ -120,18 +120,6 @@ func leftOut(partitions []*groupview.Partition) (names []string, records int64) 
 	return names, records
 }
 
-// withLeftOut corrects the healthy finding of a consumer that also has partitions with records but no commit. The broker
-// cannot tell whether it has skipped those.
-func withLeftOut(o finding, partitions []*groupview.Partition) finding {
-	names, records := leftOut(partitions)
-	if o.catchingUp { // it may not have come to them yet
-		o.reason += fmt.Sprintf(", not counting %s in %s without a commit", prose.Count(records, "record"), listPartitions(names))
-		return o
-	}
-	return found(Unknown, 0, "it has no offset in %s, so its lag leaves out %s",
-		listPartitions(names), prose.Count(records, "record"))
-}
-
 // withoutOffset returns what to measure for a group without members: the partitions of its topics that have no offset.
 // No lag includes those, and no assignment shows them.
 func (c Config) withoutOffset(f *facts) (readings []lag.Reading) {

@@ -20,17 +20,13 @@ const (
 	firstPatience = time.Hour
 	// maxPatience limits what a rhythm allows a member, because the pauses of a quiet topic are part of it.
 	maxPatience = 2 * time.Hour
-	// A consumer falls behind if records arrive slowFactor times as fast as it reads them. Once it is farBehind, any
-	// excess counts.
-	slowFactor = 1.1
-	farBehind  = time.Hour
 	// heldAfter is how long a transaction may be open before it counts as holding a consumer back.
 	heldAfter = 10 * time.Second
 )
 
 // Verdicts returns all verdicts, from best to worst.
 func Verdicts() []Verdict {
-	return []Verdict{Healthy, Idle, Unknown, Affected, HeldBack, Slow, Stuck, Gone}
+	return []Verdict{Healthy, Idle, Unknown, Behind, Affected, HeldBack, Slow, Stuck, Gone}
 }
 
 func rank(v Verdict) int { return slices.Index(Verdicts(), v) }
@@ -46,12 +42,11 @@ const (
 
 // finding is a verdict with its reason, which continues a sentence such as "The consumer is slow: ".
 type finding struct {
-	verdict    Verdict
-	reason     string
-	weight     time.Duration // decides between findings with the same verdict
-	age        int64         // of the record by its timestamp; decides between records that were first seen together
-	urgency    urgency
-	catchingUp bool
+	verdict Verdict
+	reason  string
+	weight  time.Duration // decides between findings with the same verdict
+	age     int64         // of the record by its timestamp; decides between records that were first seen together
+	urgency urgency
 	// weak marks a partition without a commit, which is no sign of a fault in a consumer that commits elsewhere.
 	weak bool
 	// stalledIn is the partition of a standstill. stuckAt is set only if no other partition can be its cause.
@@ -60,9 +55,17 @@ type finding struct {
 	unread    string // the topic that nobody reads
 }
 
+// severity is the rank of a finding. A note on one partition must not get lost behind the backlog of another.
+func (o finding) severity() int {
+	if o.urgency == note {
+		return max(rank(o.verdict), rank(Behind))
+	}
+	return rank(o.verdict)
+}
+
 // compareFindings puts the worst last.
 func compareFindings(a, b finding) int {
-	return cmp.Or(rank(a.verdict)-rank(b.verdict), cmp.Compare(a.urgency, b.urgency),
+	return cmp.Or(a.severity()-b.severity(), cmp.Compare(a.urgency, b.urgency),
 		cmp.Compare(a.weight.Round(time.Second), b.weight.Round(time.Second)), cmp.Compare(a.age, b.age),
 		cmp.Compare(a.weight, b.weight))
 }
@@ -127,17 +130,21 @@ func (f *facts) judgePartitions(partitions []*groupview.Partition) finding {
 			alike++
 		}
 	}
-	switch {
-	case alike > 1 && rank(worst.verdict) > rank(Unknown):
+	if alike > 1 && rank(worst.verdict) > rank(Unknown) {
 		worst.reason += fmt.Sprintf(". It is %s in %d of its %d partitions",
 			worst.verdict.Label(), alike, len(partitions))
-	case worst.verdict == Healthy && len(findings) < len(partitions):
-		return withLeftOut(worst, partitions)
+	}
+	if worst.verdict == Healthy && len(findings) < len(partitions) {
+		// The broker cannot tell whether it has skipped those records.
+		names, records := leftOut(partitions)
+		return found(Unknown, 0, "it has no offset in %s, so its lag leaves out %s",
+			listPartitions(names), prose.Count(records, "record"))
 	}
 	return worst
 }
 
-// judgePartition returns the verdict on one partition of a group that has had consumers for the time active.
+// judgePartition returns the verdict on one partition of a group that has had consumers for the time active. The two
+// alarms come first, and are patient. Without one, the verdict describes what is measured.
 func (f *facts) judgePartition(p *groupview.Partition, active time.Duration) finding {
 	name := fmt.Sprintf("%s-%d", p.Topic, p.Partition)
 	switch {
@@ -149,32 +156,14 @@ func (f *facts) judgePartition(p *groupview.Partition, active time.Duration) fin
 		return f.judgeCaughtUp(p, name)
 	case p.Next == nil:
 		return found(Unknown, 0, "the age of its next record in %s is not known", name)
-	case f.view.Type == shareType:
-		return f.withExpiredLocks(p, f.judgePace(p, min(f.flows[key(p)].waited, active), stuckAfter))
 	}
-	commit, stalled, patience := f.commits[key(p)], f.stalled(p), f.patience(p)
-	still := f.since(commit.Moved)
-	switch {
-	case stalled >= patience && commit.InTransaction:
-		return found(HeldBack, still, "its new offset in %s is part of a transaction that is still open", name)
-	case stalled >= stuckAfter && f.waitsAsUsual(p):
-		return f.judgeUsualWait(p)
-	case min(stalled, active) >= stuckAfter && commit.Annotated > commit.Moved && f.since(commit.Annotated) < patience:
-		return f.doubtfulStandstill(p, "The metadata of its commits keeps changing, so it may keep its progress there")
-	case min(stalled, active) >= stuckAfter && len(f.Members) == 0 && !commit.Rhythm.Begun() && !commit.HasEpoch:
-		return f.doubtfulStandstill(p, "It is not a member and has never been seen to read, so the offset may be a bookmark")
-	case stalled >= patience && active >= patience:
-		o := f.standstill(p)
-		o.reason = ". " + pauseOrHang
+	if o, ok := f.judgeStandstill(p, name, active); ok {
 		return o
-	case min(stalled, active) >= stuckAfter && !commit.Rhythm.Known():
-		return f.doubtfulStandstill(p, "It has committed too seldom to tell whether that is usual")
-	case stalled >= patience, still >= patience && f.flows[key(p)].unseen:
-		return found(Unknown, still, "its offset in %s has not moved yet, but it has had only %s to do so",
-			name, prose.Duration(min(active, stalled)))
 	}
-	// The time since the commit says nothing, because the consumer has read on.
-	return f.judgePace(p, min(f.flows[key(p)].waited-still, active), patience)
+	if o, ok := f.judgeSlowness(p, name, active); ok {
+		return o
+	}
+	return f.describe(p, name, active)
 }
 
 // stalled returns for how long an offset has stood still while a record waited.
@@ -191,39 +180,6 @@ func (f *facts) patience(p *groupview.Partition) time.Duration {
 		return stuckAfter
 	}
 	return firstPatience
-}
-
-// judgePace returns the verdict on a consumer that reads a partition with the given delay.
-func (f *facts) judgePace(p *groupview.Partition, delay, patience time.Duration) finding {
-	if delay < patience {
-		if pause := f.commits[key(p)].Rhythm.Pause(); pause >= stuckAfter {
-			return found(Healthy, 2, "it keeps up, and usually commits within %s", prose.Duration(pause))
-		}
-		return found(Healthy, 1, "it keeps up")
-	}
-	if f.waitsSteadily(p) {
-		return f.judgeUsualWait(p)
-	}
-	flow, record := f.flows[key(p)], "its next record"
-	if f.view.Type == shareType {
-		record = "the oldest unfinished record"
-	}
-	o := found(Healthy, flow.waited, "%s in %s-%d has waited for %s",
-		record, p.Topic, p.Partition, flow.waitText(flow.waited))
-	factor := slowFactor
-	if delay >= farBehind {
-		factor = 1
-	}
-	switch consumed, ok := f.consumeRate(p); {
-	case !ok || flow.produced == nil:
-		o.verdict = Unknown
-	case *flow.produced > factor*consumed, consumed == 0 && f.view.Type == shareType:
-		o.verdict, o.urgency = Slow, warning
-	default:
-		o.reason += ", but it is not falling further behind"
-		o.catchingUp = consumed > *flow.produced
-	}
-	return o
 }
 
 // judgeCaughtUp returns the verdict on a partition without lag, which is measured up to the last stable offset.

@@ -1,6 +1,7 @@
 package groupexplain
 
 import (
+	"cmp"
 	"encoding/json"
 	"fmt"
 	"math"
@@ -37,7 +38,7 @@ func consumer(lag int64, age, still time.Duration, changes ...func(*facts)) *fac
 		Lag: groupview.Lag{Records: &lag, Millis: new(age.Milliseconds())},
 	}}
 	f.view.Partitions[0].Next = new(int64(6000))
-	f.flows = map[group.Partition]flow{orders: {waited: age}}
+	f.flows = map[group.Partition]flow{orders: {waited: age, likely: age}}
 	f.commits = map[group.Partition]groupcoord.Commit{orders: {Point: grouphistory.Point{Offset: 6000, At: ago(still).Wall}}}
 	hasRunFor(2 * time.Hour)(f)
 	for _, change := range changes {
@@ -55,7 +56,7 @@ func hasRunFor(d time.Duration) func(*facts) {
 		}
 		c.Tracker = grouphistory.NewTracker(before(int64(d.Minutes())))
 		for n := int64(d.Minutes()); n > 0; n-- {
-			c.Tracker.Commit(before(n).Offset, before(n-1))
+			c.Tracker.Commit(before(n).Offset, before(n-1), false)
 		}
 		f.commits[orders] = c
 	}
@@ -65,6 +66,7 @@ func finishing(rate float64) func(*facts) {
 	return func(f *facts) {
 		flow := f.flows[orders]
 		flow.finished = &rate
+		flow.pace = pace{read: &rate, arrived: cmp.Or(flow.produced, new(0.0)), span: time.Minute, left: *f.view.Partitions[0].Records}
 		f.flows[orders] = flow
 	}
 }
@@ -73,6 +75,7 @@ func producing(rate float64) func(*facts) {
 	return func(f *facts) {
 		flow := f.flows[orders]
 		flow.produced = &rate
+		flow.pace = pace{read: new(100.0), arrived: &rate, span: time.Minute, left: *f.view.Partitions[0].Records}
 		f.flows[orders] = flow
 	}
 }
@@ -118,6 +121,11 @@ func TestVerdicts(t *testing.T) {
 			f.commits[at] = commit
 		}
 	}
+	reset := func(f *facts) {
+		commit := f.commits[orders]
+		commit.WasReset = true
+		f.commits[orders] = commit
+	}
 	empty := func(f *facts) { f.Members = nil }
 	unmeasured := func(f *facts) { f.view.Partitions[0].Lag = groupview.Lag{Unmeasured: 1} }
 	for name, tt := range map[string]struct {
@@ -128,16 +136,21 @@ func TestVerdicts(t *testing.T) {
 		"keeps up":          {consumer(500, 5*s, 4*s), Healthy, "Its lag is 500 records and 5 s by their timestamps. Last heartbeat 1 s ago"},
 		"idle":              {consumer(0, 0, 50*m), Healthy, "it has read everything"},
 		"idle till now":     {consumer(1, s, 50*m), Healthy, "it keeps up"},
-		"rare commits":      {consumer(9000, 90*s, 89*s), Healthy, "it keeps up"},
+		"rare commits":      {consumer(9000, 90*s, 89*s), Unknown, "its progress shows only when it commits"},
 		"stuck":             {consumer(9, 3*m, 4*m), Stuck, "orders-0 has stayed at 6000 for 4 min"},
 		"pause or hang":     {consumer(9, 3*m, 4*m), Stuck, "It may be pausing on purpose, as for a retry that is not due, or it may hang"},
 		"usual wait":        {consumer(9, 9*m, 30*m, waited(10*m, 0)), Healthy, "committed the one before at an age of 10 min"},
 		"longer wait":       {consumer(9, 12*m, 30*m, waited(10*m, 0)), Stuck, "stayed at 6000"},
 		"old records":       {consumer(9, 5*m, 5*m, waited(5*time.Hour, 0)), Stuck, "stayed at 6000"},
 		"burst, fixed wait": {consumer(9000, 5*m, s, producing(150), waited(5*m, 5*m)), Healthy, "at an age of 5 min"},
-		"growing wait":      {consumer(9000, 5*m, s, producing(150), waited(5*m, 5*m-20*s)), Slow, "150 arrive"},
-		"catching up":       {consumer(9000, 5*m, s, producing(25)), Healthy, "will catch up in about 2 min"},
-		"falls behind":      {consumer(9000, 5*m, s, producing(150)), Slow, "100 records a second while 150 arrive"},
+		"growing wait":      {consumer(9000, 5*m, s, producing(150), waited(5*m, 5*m-20*s)), Slow, "150 have arrived"},
+		"catching up":       {consumer(9000, 5*m, s, producing(25)), Behind, "will catch up in about 2 min"},
+		"begins to lose":    {consumer(600, 6*s, s, producing(110)), Behind, "while 110 have arrived, so its lag has grown"},
+		"small backlog":     {consumer(2000, 20*s, s, producing(100)), Healthy, "it keeps up. Lately it has read 100 records"},
+		"large backlog":     {consumer(9000, 90*s, s, producing(100)), Behind, "so it is not catching up"},
+		"no rates yet":      {consumer(9000, 90*s, s), Unknown, "its rate has not been measured yet"},
+		"reset":             {consumer(9, s, s, reset), Unknown, "was reset 1 s ago"},
+		"falls behind":      {consumer(9000, 5*m, s, producing(150)), Slow, "100 records a second while 150 have arrived"},
 		"just started":      {consumer(9, 30*m, 30*m, restarting(10*s)), Unknown, "it has had only 10 s"},
 		"just loaded":       {consumer(9, 30*m, 30*m, func(f *facts) { f.Loaded = ago(5 * s) }), Unknown, "only 5 s"},
 		"crash loop":        {consumer(9, 30*m, 30*m, restarting(3*m, 2*m, m, 10*s)), Stuck, "stayed at 6000"},
@@ -156,7 +169,7 @@ func TestVerdicts(t *testing.T) {
 		"finished":          {consumer(0, 0, m, empty), Idle, "no members, and there is nothing to read"},
 		"unmeasured":        {consumer(0, 0, m, empty, unmeasured), Unknown, "its lag cannot be measured"},
 		"share":             {consumer(9, 5*m, 0, share, producing(0), finishing(0)), Slow, "unfinished"},
-		"busy queue":        {consumer(9, 5*m, 0, share, producing(1), finishing(2)), Healthy, "will catch up"},
+		"busy queue":        {consumer(9, 5*m, 0, share, producing(1), finishing(2)), Healthy, "2 records a second while 1"},
 		"connect":           {consumer(0, 0, 0, connect), Unknown, `protocol "connect"`},
 	} {
 		if e := tt.facts.explanation(); e.Verdict != tt.want || !strings.Contains(e.Summary[0], tt.text) {

@@ -7,7 +7,6 @@ import (
 
 	"gregor/broker/internal/coordinator/groupcoord/group"
 	"gregor/broker/internal/coordinator/groupcoord/lag"
-	"gregor/broker/internal/core/prose"
 	"gregor/broker/internal/operate/inspect/groupview"
 )
 
@@ -17,6 +16,13 @@ import (
 
 // measureTime bounds the wait for the leaders in measureFurther.
 const measureTime = 400 * time.Millisecond
+
+const (
+	// minUsualWait is the shortest delay that is recognized as such. A shorter one shows as a lag that does not grow.
+	minUsualWait = time.Minute
+	// commitInterval is the default of clients. A record that was due may have waited that much longer for its commit.
+	commitInterval = 5 * time.Second
+)
 
 // earlierWaits says how old the records before two commits were, by their timestamps, when those were made.
 type earlierWaits struct {
@@ -41,17 +47,12 @@ func (c Config) measureFurther(ctx context.Context, groups []*facts) {
 	for _, f := range groups {
 		for i := range f.view.Partitions {
 			p := &f.view.Partitions[i]
-			commit, committed := f.commits[key(p)]
-			stored := c.partition(key(p))
-			if !committed || stored == nil || f.flows[key(p)].waited < stuckAfter || len(lookBacks) == maxLookups {
+			offsets, stored := f.lookBackAt(p), c.partition(key(p))
+			if len(offsets) == 0 || stored == nil || len(lookBacks) == maxLookups {
 				continue
 			}
 			lookBacks = append(lookBacks, lookBack{p, f, len(readings)})
-			// The offset before a commit may be a transaction marker. The next record is measured again, so that all
-			// ages are of one moment.
-			for _, offset := range []int64{
-				commit.Offset - 1, commit.Offset - 2, commit.Base.Offset - 1, commit.Base.Offset - 2, commit.Offset,
-			} {
+			for _, offset := range offsets {
 				readings = append(readings, lag.Reading{Position: lag.Position{Partition: stored, Offset: offset}})
 			}
 		}
@@ -73,6 +74,17 @@ func (c Config) measureFurther(ctx context.Context, groups []*facts) {
 	for i, f := range groups {
 		f.uncommitted = readings[bounds[i]:bounds[i+1]]
 	}
+}
+
+// lookBackAt returns the offsets whose readings take needs, or none if the next record has not waited for long.
+func (f *facts) lookBackAt(p *groupview.Partition) []int64 {
+	commit, committed := f.commits[key(p)]
+	if !committed || f.flows[key(p)].waited < minUsualWait {
+		return nil
+	}
+	// The offset before a commit may be a transaction marker. The next record is measured again, so that all ages are of
+	// one moment.
+	return []int64{commit.Offset - 1, commit.Offset - 2, commit.Base.Offset - 1, commit.Base.Offset - 2, commit.Offset}
 }
 
 // take gives the group the waits from the readings of l. late says that some may not have been measured.
@@ -107,7 +119,7 @@ func waitBefore(offset int64, ago time.Duration, readings []lag.Reading) time.Du
 // long that the timestamps are probably not the times of arrival.
 func (f *facts) usualWait(p *groupview.Partition) time.Duration {
 	last := f.earlier[key(p)].last
-	if p.Millis == nil || last < stuckAfter/2 || last > maxPatience {
+	if p.Millis == nil || last < minUsualWait || last > maxPatience {
 		return 0
 	}
 	return last
@@ -123,10 +135,24 @@ func (f *facts) waitsAsUsual(p *groupview.Partition) bool {
 	return usual > 0 && nextAge(p) < usual+stuckAfter
 }
 
-// judgeUsualWait returns the verdict on a consumer that waits no longer than it has lately.
-func (f *facts) judgeUsualWait(p *groupview.Partition) finding {
-	return found(Healthy, nextAge(p), "its next record in %s-%d is %s old, and it committed the one before at an age of %s",
-		p.Topic, p.Partition, prose.Duration(nextAge(p)), prose.Duration(f.usualWait(p)))
+// delaysRecords reports whether there is evidence that a consumer holds each record back for the same time, and is on
+// schedule. waitsSteadily asks for less, because it only withholds an alarm.
+func (f *facts) delaysRecords(p *groupview.Partition) bool {
+	commit, earlier, usual := f.commits[key(p)], f.earlier[key(p)], f.usualWait(p)
+	if usual == 0 || earlier.midBatch || commit.WasReset {
+		return false
+	}
+	gap := usual - (nextAge(p) - f.since(commit.Moved)) // between the timestamps of the last record and the next
+	jitter := steadyWithin + min(max(gap, 0), commitInterval)
+	compared := earlier.base > 0 && commit.Base.Offset != commit.Offset
+	switch {
+	case compared && usual > earlier.base+jitter:
+		return false
+	case compared && usual >= earlier.base-jitter:
+		return nextAge(p) < usual+min(f.commitDue(p), evidenceLasts)
+	}
+	// The waits may have shrunk because it is catching up, but then it would not rest before a record that is not due.
+	return nextAge(p) <= usual+commitInterval && min(gap, f.stalled(p)) >= minCommitDue
 }
 
 // waitsSteadily reports whether the waits have not grown. Rates cannot tell that: after a burst, a consumer with a fixed

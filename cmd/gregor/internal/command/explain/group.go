@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"context"
 	"errors"
+	"strconv"
 	"time"
 
 	"github.com/spf13/cobra"
@@ -25,9 +26,10 @@ func groupCommand(s *admin.Session) *cobra.Command {
 	return &cobra.Command{
 		Use:   "group GROUP",
 		Short: "Say why a group rebalanced, and whether its consumers are slow, stuck or gone",
-		Long: `Says whether each consumer of a group is healthy, slow, stuck or gone, what caused
-the latest rebalances and whom they waited for. HEARTBEAT and COMMIT are the times
-since the last ones. A stuck consumer may be pausing on purpose, or may hang.`,
+		Long: `Says whether each consumer of a group is healthy, behind, slow, stuck or gone, what
+caused the latest rebalances and whom they waited for. HEARTBEAT and COMMIT are the
+times since the last ones. READ/S and ARRIVING/S are records a second, in about the
+last minute. A stuck consumer may be pausing on purpose, or may hang.`,
 		Example:           "  gregor explain group billing",
 		Args:              usage.Args,
 		ValidArgsFunction: connect.FirstArg(s.Connection.CompleteGroups, cobra.ShellCompDirectiveNoFileComp),
@@ -50,12 +52,13 @@ since the last ones. A stuck consumer may be pausing on purpose, or may hang.`,
 
 func showGroup(p *terminal.Page, e protocol.GroupExplanation) {
 	if len(e.Consumers) > 0 {
-		header(p, "CLIENT-ID", "HOST", "VERDICT", "PARTITIONS", "LAG", "LAG-TIME", "HEARTBEAT", "COMMIT")
+		header(p, "CLIENT-ID", "HOST", "VERDICT", "PARTITIONS", "LAG", "LAG-TIME", "HEARTBEAT", "COMMIT",
+			"READ/S", "ARRIVING/S")
 	}
 	for _, c := range e.Consumers {
 		member := cmp.Or(c.Member, &protocol.Member{})
 		p.Row(short(member.ClientID), member.Host, string(c.Verdict), c.Partitions, c.Lag, (*millis)(c.LagMillis),
-			ago(c.LastHeartbeat), ago(c.LastCommit))
+			ago(c.LastHeartbeat), ago(c.LastCommit), rate(c.ConsumeRate), rate(c.ProduceRate))
 	}
 	if more := e.ConsumerCount - len(e.Consumers); more > 0 {
 		p.Linef("and %s that are no worse off", terminal.Count(more, "other consumer"))
@@ -70,6 +73,17 @@ func showGroup(p *terminal.Page, e protocol.GroupExplanation) {
 	}
 	showEvents(p, "REBALANCE", rebalances)
 	showEvents(p, "EVENT", incidents)
+}
+
+// rate shows records per second, or nothing if that is not known.
+func rate(perSecond *float64) string {
+	switch {
+	case perSecond == nil:
+		return ""
+	case *perSecond < 10:
+		return strconv.FormatFloat(*perSecond, 'g', 2, 64)
+	}
+	return strconv.FormatFloat(*perSecond, 'f', 0, 64)
 }
 
 type event struct {
