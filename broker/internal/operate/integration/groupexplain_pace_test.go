@@ -37,7 +37,11 @@ func TestFirstQuestionGetsTheRates(t *testing.T) {
 }
 
 func TestResetIsNotTheConsumersCommit(t *testing.T) {
-	f := startGroupExplainer(t)
+	clock, dir := newClock(), t.TempDir()
+	start := func() *brokertest.Broker {
+		return brokertest.New(t, broker.Config{Now: clock.now}, dir, kafkatest.QuickGroups()...).MustStart()
+	}
+	f := start()
 	c := f.Dial()
 	c.CreateTopic("t", 1)
 	c.FindCoordinator("g")
@@ -46,22 +50,23 @@ func TestResetIsNotTheConsumersCommit(t *testing.T) {
 		kafkatest.WantCode(t, "commit", c.CommitOffset("g", "t", offset), nil)
 	}
 	kafkatest.Do[*kmsg.LeaveGroupResponse](c, 5, kafkatest.LeaveRequest("g", c.Member("g").MemberID))
-	f.ahead.Store(int64(4 * time.Minute))
+	clock.elapsed.Add(int64(4 * time.Minute))
 	kafkatest.WantCode(t, "reset", c.CommitOffset("g", "t", 4), nil)
 
 	check := func(when string) {
 		var got groupcoord.Commit
-		brokertest.Must(t, brokertest.Part[*groupcoord.Coordinator](f.Broker).View("g", func(v groupcoord.View) {
+		err := brokertest.Part[*groupcoord.Coordinator](f).View("g", func(v groupcoord.View) {
 			for _, commit := range v.Commits {
 				got = commit
 			}
-		}))
-		if !got.WasReset || got.Rhythm.Patience() != 2*time.Minute {
-			t.Errorf("%s: the next stall may last %v: %+v", when, got.Rhythm.Patience(), got)
+		})
+		if err != nil || !got.WasReset || got.Rhythm.Patience() != 2*time.Minute {
+			t.Errorf("%s: the next stall may last %v: %+v, %v", when, got.Rhythm.Patience(), got, err)
 		}
 	}
 	check("after the reset")
-	f.Restart()
+	f.Stop()
+	f = start()
 	f.AwaitCoordinators()
 	check("after a restart")
 }
