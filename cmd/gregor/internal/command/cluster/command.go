@@ -65,14 +65,19 @@ func shown[T any](items []T, id func(T) placement.ID) (rows []T, left map[string
 	}
 	slices.SortStableFunc(order, func(a, b int) int { return cmp.Compare(turns[a], turns[b]) })
 	fitting := min(len(items), shownRows)
+	var internal []T
 	for _, i := range slices.Sorted(slices.Values(order[:fitting])) {
-		rows = append(rows, items[i])
+		if fitting < len(items) && systemtopic.IsInternal(id(items[i]).Topic) {
+			internal = append(internal, items[i])
+		} else {
+			rows = append(rows, items[i])
+		}
 	}
 	left = map[string]int{}
 	for _, i := range order[fitting:] {
 		left[id(items[i]).Topic]++
 	}
-	return rows, left
+	return append(rows, internal...), left
 }
 
 // showRows prints a row for each item that is shown, and says what it has left out.

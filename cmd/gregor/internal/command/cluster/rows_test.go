@@ -26,4 +26,8 @@ func TestNoTopicHidesAnother(t *testing.T) {
 	if got := out.String(); err != nil || !strings.HasPrefix(got, "clicks-0\n") || !strings.HasSuffix(got, end) {
 		t.Errorf("got %v:\n%s", err, got)
 	}
+	rows, _ := shown(append(ids[:50], ids[80:]...), func(id placement.ID) placement.ID { return id })
+	if len(rows) != shownRows || rows[0].Topic != "orders" {
+		t.Errorf("with room for internal partitions, the rows are %v", rows)
+	}
 }
