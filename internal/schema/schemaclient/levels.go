@@ -31,6 +31,9 @@ func (c Client) InheritedLevel(ctx context.Context, subject string) (string, err
 // ResetSettings removes the compatibility level of a subject, and its other settings.
 func (c Client) ResetSettings(ctx context.Context, subject string) error {
 	_, err := call[any](ctx, c, http.MethodDelete, "/config/"+segment(subject), nil)
+	if Forbidden(err) { // the settings are still there
+		return err
+	}
 	return unlessNoSettings(err)
 }
 

@@ -126,9 +126,10 @@ func (c Client) Delete(ctx context.Context, v sr.SubjectVersion, permanent bool)
 	return err
 }
 
-// SetLevel sets the compatibility level of a subject.
+// SetLevel sets the compatibility level of a subject, or the default for "".
 func (c Client) SetLevel(ctx context.Context, subject, level string) error {
-	_, err := call[struct{}](ctx, c, http.MethodPut, "/config/"+segment(subject), map[string]string{"compatibility": level})
+	path := strings.TrimSuffix("/config/"+segment(subject), "/")
+	_, err := call[struct{}](ctx, c, http.MethodPut, path, map[string]string{"compatibility": level})
 	return err
 }
 

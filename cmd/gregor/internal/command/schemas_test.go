@@ -32,6 +32,25 @@ func register(b *embedtest.Broker, subject, text string, flags ...string) {
 	c.Output(append([]string{"register", subject, "-"}, flags...)...)
 }
 
+func TestCompatibilityLevels(t *testing.T) {
+	b := embedtest.StartBroker(t, withRegistry)
+	c := b.Command(schemas.Command)
+	register(b, "orders-value", orderSchema(""))
+	bad := clitest.WriteFile(t, orderSchema(`,{"name":"total","type":"int"}`))
+	c.Prints("orders-value: BACKWARD (the default)", "compatibility", "orders-value")
+	c.Prints("Dry run", "compatibility", "orders-value", "--set=forward", "--dry-run")
+	c.Fails("total", "create", "orders-value", bad)
+	c.Prints("orders-value BACKWARD (the default) FORWARD", "compatibility", "orders-value", "--set=forward")
+	c.Prints("version 2", "create", "orders-value", bad)
+	c.Prints("(default) BACKWARD FULL", "compatibility", "--set=FULL")
+	c.Prints("orders-value: FORWARD\n", "compatibility", "orders-value")
+	c.Output("compatibility", "orders-value", "--unset")
+	c.Prints(`"level":"FULL","inherited":true`, "compatibility", "orders-value", "--format=json")
+	c.Fails("must be one of", "compatibility", "--set=strict", "--dry-run")
+	c.Fails("is empty", "compatibility", "", "--set=NONE")
+	c.Fails("needs a subject", "compatibility", "--unset")
+}
+
 func TestTheLifeOfASubject(t *testing.T) {
 	for _, overHTTP := range []bool{false, true} {
 		b := embedtest.StartBroker(t, withRegistry)

@@ -35,7 +35,8 @@ usually have the subject orders-value, and its keys orders-key.`,
 	}
 	s := &session{Session: admin.NewSession(c, streams)}
 	s.options.AddFlag(c)
-	return usage.Parent(c, listCommand(s), getCommand(s), registerCommand(s), checkCommand(s), deleteCommand(s))
+	return usage.Parent(c, listCommand(s), getCommand(s), registerCommand(s), checkCommand(s),
+		compatibilityCommand(s), deleteCommand(s))
 }
 
 // connected returns a RunE function that connects and calls run.
