@@ -19,7 +19,7 @@ func (b *instance) startRegistry(_ context.Context, s *services) error {
 	b.onStop(schemas.Stop)
 	s.registry = registry.New(registry.Config{
 		Store: schemas, Requests: b.newRelay(), Validation: b.newRelay(), Settings: b.conf, Audit: b.audit, Now: b.now,
-		ClusterID: b.ClusterID(), Version: b.options.Version,
+		ClusterID: b.ClusterID(), Version: b.options.Version, Refusals: b.refusals,
 	})
 	b.life.budgets = append(b.life.budgets, s.registry)
 	ambiguities := registry.NewAmbiguities(s.registry, b.logger)

@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"gregor/broker/internal/core/api"
+	"gregor/broker/internal/core/refusal"
 	"gregor/broker/internal/core/relay"
 	"gregor/broker/internal/registry/compare"
 	"gregor/broker/internal/registry/model"
@@ -42,6 +43,7 @@ type Config struct {
 
 	Settings *config.Server
 	Audit    *audit.Log
+	Refusals *refusal.Log
 	Now      func() time.Time
 }
 
@@ -99,6 +101,7 @@ func (s *Service) answer(ctx context.Context, req api.Request, in registryapi.Re
 			"start it with --registry 8081, or set gregor.registry.listener"), nil
 	}
 	result := s.serve(ctx, req, in)
+	s.noteOutcome(req, in, result.Response)
 	s.responses[min(uint(result.Status/100), 5)].Add(1)
 	return result.Response, nil
 }

@@ -35,7 +35,13 @@ type Request struct {
 	// Path is percent-encoded, and includes the query.
 	Path string `json:"path"`
 	Body []byte `json:"body,omitempty"`
+	// Agent names the software of a client of the registry's listener. It is empty for gregor's commands and pages,
+	// whose users see each error themselves.
+	Agent string `json:"agent,omitempty"`
 }
+
+// CommandAgent is the User-Agent of gregor's commands.
+const CommandAgent = "gregor"
 
 // FromJavaScript is a parameter that the listener adds to the requests of Confluent's JavaScript client, which numbers
 // Protobuf messages in its own way. As part of the path, it reaches the leader and keeps cached responses apart.

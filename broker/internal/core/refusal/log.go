@@ -1,6 +1,7 @@
 package refusal
 
 import (
+	"cmp"
 	"context"
 	"hash/maphash"
 	"log/slog"
@@ -56,6 +57,10 @@ type Refusal struct {
 	Request string
 	// Any of these may be empty.
 	Topic, TransactionalID, Group string
+	// Subject is that of the schema registry. Topic is then the one whose rights apply to it.
+	Subject string
+	// Purpose is for a request that is not Kafka's, and so has none of its API.
+	Purpose traits.Purpose
 	// Asked continues "asked for", and has the client's texts in quotes. It may be empty.
 	Asked string
 	Error string
@@ -73,11 +78,16 @@ type Refusal struct {
 	partition int32
 }
 
+func (r Refusal) purpose(req api.Request) traits.Purpose {
+	return cmp.Or(r.Purpose, traits.PurposeOf(req.Key))
+}
+
 // Key is what the refusals in a Summary have in common.
 type Key struct {
 	Principal, Host, ClientID     string
 	Request                       string
 	Topic, TransactionalID, Group string
+	Subject                       string
 	Reason                        Reason
 }
 
@@ -113,7 +123,7 @@ func (l *Log) Add(req api.Request, r Refusal) {
 		source = key.Host
 	}
 	r.Error = printable(recent.Clip(r.Error, maxError))
-	now, p := l.now(), traits.PurposeOf(req.Key)
+	now, p := l.now(), r.purpose(req)
 	if r.Topic == "" {
 		r.partition = kafkaerr.NoPartition
 	}
@@ -125,12 +135,13 @@ func (l *Log) Add(req api.Request, r Refusal) {
 		} else {
 			s.addRequest(key, r, now)
 			s.Stake = stakeOf(req, r)
+			deservesLine = r.Request == Registration && s.Stake != Probe
 		}
 		last = *s
 		return deservesLine
 	})
 	if write {
-		l.write(key, r, unwritten)
+		l.write(&last, r, unwritten)
 	}
 	if r.Request != "" || (r.Reason == Denied && req.Authenticated) || r.Reason == OutOfOrder {
 		l.watched.slot(req.ClientID, p).Store(now.Add(maxPause).Unix())
@@ -169,6 +180,7 @@ func keyOf(req api.Request, r Refusal) Key {
 		Principal: recent.Clip(principal.String(), maxName), Host: hostOf(req),
 		ClientID: recent.Clip(req.ClientID, maxName), Request: r.Request, Topic: recent.Clip(r.Topic, maxName),
 		TransactionalID: recent.Clip(r.TransactionalID, maxName), Group: recent.Clip(r.Group, maxName),
+		Subject: recent.Clip(r.Subject, maxName),
 	}
 	if r.Request == "" {
 		key.Reason = r.Reason
@@ -208,13 +220,17 @@ func (s *Summary) add(key Key, r Refusal, now time.Time) bool {
 	return true
 }
 
-func (l *Log) write(key Key, r Refusal, unwritten recent.Unwritten) {
+func (l *Log) write(s *Summary, r Refusal, unwritten recent.Unwritten) {
+	message, isGrave := "write refused", r.Reason.rule().occasions == once && r.Splitting != MaySplit
+	if r.Request == Registration {
+		message, isGrave = "schema refused", s.stopsWriter()
+	}
 	level := slog.LevelInfo
-	if r.Reason.rule().occasions == once && r.Splitting != MaySplit {
+	if isGrave {
 		level = slog.LevelWarn
 	}
-	attrs := append(key.attrs(), "error", r.Error, "fix", r.Reason.advice(key.Topic, r.Size))
-	l.logger.Log(context.Background(), level, "write refused", unwritten.AppendTo(attrs)...)
+	attrs := append(s.Key.attrs(), "error", r.Error, "fix", s.Key.advice(r.Size))
+	l.logger.Log(context.Background(), level, message, unwritten.AppendTo(attrs)...)
 }
 
 // attrs returns the attributes of a log line.
@@ -222,6 +238,7 @@ func (k Key) attrs() []any {
 	attrs := []any{"reason", string(k.Reason)}
 	for _, a := range [][2]string{
 		{"request", k.Request}, {"topic", k.Topic}, {"transactional_id", k.TransactionalID}, {"group", k.Group},
+		{"subject", k.Subject},
 	} {
 		if a[1] != "" {
 			attrs = append(attrs, a[0], a[1])

@@ -117,7 +117,7 @@ func (r Reason) OfTransaction() bool {
 }
 
 // Fix returns what to do about refusals of up to size bytes, and the command for its last step if there is one.
-func (r Reason) Fix(topic string, size int) (fix string, command advice.Line) {
+func (r Reason) Fix(topic, subject string, size int) (fix string, command advice.Line) {
 	const mib = 1 << 20
 	raise := func(key string) advice.Line {
 		return advice.Command("config set", fmt.Sprintf("%s=%d", key, (size/mib+1)*mib), "--topic", topic)
@@ -125,6 +125,8 @@ func (r Reason) Fix(topic string, size int) (fix string, command advice.Line) {
 	switch {
 	case r == NotAuthorized:
 		command = advice.Command("security acl denied")
+	case r == IncompatibleSchema && subject != "":
+		command = advice.Command("schema compatibility", advice.Operand(subject))
 	case topic == "":
 	case r == TooLarge:
 		command = raise("max.message.bytes")
@@ -139,8 +141,8 @@ func (r Reason) Fix(topic string, size int) (fix string, command advice.Line) {
 }
 
 // advice returns the result of Fix as one text.
-func (r Reason) advice(topic string, size int) advice.Text {
-	fix, command := r.Fix(topic, size)
+func (k Key) advice(size int) advice.Text {
+	fix, command := k.Reason.Fix(k.Topic, k.Subject, size)
 	if command == "" {
 		return advice.Text{fix}
 	}

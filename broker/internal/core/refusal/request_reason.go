@@ -98,8 +98,10 @@ func (r Reason) requestRule() (rule, bool) {
 		cause, fix = "the request is invalid", "correct the client as the error in its own log says"
 	case ServerError:
 		cause, fix = "the broker fails to carry them out", "correct the error that the broker's or the client's log shows"
+	default:
+		return r.registryRule()
 	}
-	return rule{occasions, cause, fix}, cause != ""
+	return rule{occasions, cause, fix}, true
 }
 
 // quotesBroker reports whether the message of the response is kept. For other reasons it can name a further topic,

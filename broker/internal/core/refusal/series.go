@@ -92,14 +92,17 @@ func (l *Log) extendSeries(source string, s *Summary, p traits.Purpose) {
 	if s.Asked != "" {
 		attrs = append(attrs, "asked_for", s.Asked)
 	}
-	attrs = append(attrs, "cause", s.Reason.Cause(), "error", s.Error, "fix", s.Reason.advice(s.Topic, s.Size))
+	attrs = append(attrs, "cause", s.Reason.Cause(), "error", s.Error, "fix", s.Key.advice(s.Size))
 	l.logger.Log(context.Background(), level, "client keeps being refused", unwritten.AppendTo(attrs)...)
 }
 
 // judge sets Lasting, and reports whether the summary is still of interest.
 func (l *Log) judge(s *Summary, now time.Time) bool {
 	l.series.Visit(s.seriesKey(), func(run *series) { s.Lasting = run.lasts(now) && !s.Last.Before(run.began) })
-	if s.Request == "" && s.Reason != OutOfOrder {
+	if s.stopsWriter() && now.Sub(s.Last) < Lasts {
+		s.Lasting = true
+	}
+	if s.stopsWriter() || (s.Request == "" && s.Reason != OutOfOrder) {
 		return now.Sub(s.Last) <= Kept
 	}
 	return s.Lasting || (s.Reason.rule().occasions == once && now.Sub(s.Last) < maxPause)

@@ -22,7 +22,7 @@ const (
 )
 
 func stakeOf(req api.Request, r Refusal) Stake {
-	p := traits.PurposeOf(req.Key)
+	p := r.purpose(req)
 	switch {
 	case p == traits.LoggingIn, p == traits.Inquiring, r.Reason == NoTopic, isStranger(req, r):
 		return Probe

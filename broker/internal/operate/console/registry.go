@@ -43,7 +43,8 @@ func serveRegistry(w http.ResponseWriter, r *web.Request) error {
 		return err
 	}
 	target := *r.URL
-	client, _, _ := strings.Cut(cmp.Or(r.Header.Get("Confluent-Client-Version"), r.UserAgent()), "/")
+	agent := cmp.Or(r.Header.Get("Confluent-Client-Version"), r.UserAgent(), "unknown")
+	client, _, _ := strings.Cut(agent, "/")
 	mayWrite := r.Method == http.MethodPost || path.Base(r.URL.Path) == "latest"
 	switch {
 	case client == "javascript":
@@ -54,6 +55,9 @@ func serveRegistry(w http.ResponseWriter, r *web.Request) error {
 		target.RawQuery += "&" + registryapi.FromDotNet + "=true"
 	}
 	in := registryapi.Request{Method: r.Method, Path: target.RequestURI(), Body: body}
+	if agent != registryapi.CommandAgent {
+		in.Agent = agent
+	}
 	if r.Method == http.MethodHead {
 		in.Method = http.MethodGet
 	}

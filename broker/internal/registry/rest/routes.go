@@ -1,6 +1,7 @@
 package rest
 
 import (
+	"net/http"
 	"net/url"
 	"strings"
 
@@ -115,6 +116,27 @@ func (a *API) find(in registryapi.Request) (t target, err error) {
 			strings.Join(allowed, ", "))
 	}
 	return t, model.RouteNotFound.Errorf("the schema registry has no route %.300q; /subjects lists its subjects", path)
+}
+
+// Intent is what a request is for.
+type Intent struct {
+	Subject string // empty if the path has none
+	// Changes is false for a lookup and a check. Registers is for the change that adds a schema.
+	Changes, Registers bool
+}
+
+// IntentOf reports false for a request without a route.
+func (a *API) IntentOf(in registryapi.Request) (Intent, bool) {
+	t, err := a.find(in)
+	if err != nil {
+		return Intent{}, false
+	}
+	changes := t.route.change != ""
+	intent := Intent{Changes: changes, Registers: changes && in.Method == http.MethodPost}
+	if !model.IsDefaults(t.subject) {
+		intent.Subject = t.subject
+	}
+	return intent, true
 }
 
 func (t *target) match(segments []string) bool {

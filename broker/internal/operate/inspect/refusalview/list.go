@@ -51,6 +51,7 @@ type Refusal struct {
 	Reason          refusal.Reason `json:"reason"`
 	Request         string         `json:"request,omitempty"` // empty for writes
 	Group           string         `json:"group,omitempty"`
+	Subject         string         `json:"subject,omitempty"` // of the schema registry
 	Topic           string         `json:"topic"`
 	TransactionalID string         `json:"transactional_id"`
 	Principal       string         `json:"principal"`
@@ -75,7 +76,7 @@ type Refusal struct {
 func refusalOf(s refusal.Summary, now time.Time) Refusal {
 	return Refusal{
 		Reason: s.Reason, Topic: s.Topic, TransactionalID: s.TransactionalID, Group: s.Group,
-		Request: s.Request, Asked: s.Asked,
+		Subject: s.Subject, Request: s.Request, Asked: s.Asked,
 		Lasting: s.Lasting && s.Stake != refusal.Probe, StopsWork: s.Lasting && s.Stake == refusal.Work,
 		Principal: s.Principal, Host: s.Host, ClientID: s.ClientID, Count: s.Count, LargestBytes: s.Size,
 		Time: s.Last.UTC(), AgeMs: max(now.Sub(s.Last).Milliseconds(), 0), Error: s.Error,
@@ -104,7 +105,7 @@ func (c Config) visible(req api.Request, scope Scope) (all []Refusal) {
 		// The scope comes second, so that it cannot be used to guess a hidden name.
 		if r.restrictTo(req) && scope.selects(&r) {
 			r.Cause = r.Reason.Cause()
-			r.Fix, r.Command = r.Reason.Fix(r.Topic, r.LargestBytes)
+			r.Fix, r.Command = r.Reason.Fix(r.Topic, r.Subject, r.LargestBytes)
 			all = append(all, r)
 		}
 	}
@@ -121,7 +122,7 @@ func (r *Refusal) restrictTo(req api.Request) bool {
 	ofCluster := r.Topic == "" && r.TransactionalID == "" && r.Group == ""
 	mayDescribeCluster := req.May(api.Describe, api.Cluster())
 	if r.Topic != "" && !req.May(api.Describe, api.Topic(r.Topic)) {
-		r.Topic, r.Error = "", ""
+		r.Topic, r.Subject, r.Error = "", "", ""
 	}
 	if r.TransactionalID != "" && !req.May(api.Describe, api.TransactionalID(r.TransactionalID)) {
 		r.TransactionalID = ""
@@ -138,8 +139,8 @@ func (r *Refusal) restrictTo(req api.Request) bool {
 }
 
 func (r *Refusal) name() string {
-	return fmt.Sprintf("%q %q %q %s %s %q %q %s",
-		r.Topic, r.TransactionalID, r.Group, r.Reason, r.Request, r.ClientID, r.Principal, r.Host)
+	return fmt.Sprintf("%q %q %q %q %s %s %q %q %s",
+		r.Topic, r.Subject, r.TransactionalID, r.Group, r.Reason, r.Request, r.ClientID, r.Principal, r.Host)
 }
 
 // Gather returns the refusals of all brokers, the latest first.
@@ -204,7 +205,7 @@ func List(ctx context.Context, c relay.Caller, q listing.Query) (Listed, error) 
 		Name: (*Refusal).name,
 		Searched: func(r *Refusal) string {
 			return strings.Join([]string{
-				r.Topic, r.TransactionalID, r.Group, string(r.Reason), r.ClientID, r.Principal, r.Host,
+				r.Topic, r.Subject, r.TransactionalID, r.Group, string(r.Reason), r.ClientID, r.Principal, r.Host,
 			}, "\n")
 		},
 		Columns: map[string]func(*Refusal) listing.Value{

@@ -28,12 +28,13 @@ type fault struct {
 	reason                        refusal.Reason
 	request                       string // empty for writes
 	topic, transactionalID, group string
+	subject                       string // of the registry, in addition to its topic
 }
 
 func faultOf(r *Refusal) fault {
 	switch {
 	case r.Request != "":
-		return fault{r.Reason, r.Request, r.Topic, r.TransactionalID, r.Group}
+		return fault{r.Reason, r.Request, r.Topic, r.TransactionalID, r.Group, r.Subject}
 	case r.Reason.OfTransaction() && r.TransactionalID != "":
 		return fault{reason: r.Reason, transactionalID: r.TransactionalID}
 	}
@@ -45,6 +46,8 @@ func (f fault) noun() string { return cmp.Or(f.request, "write") }
 // of adds the subject to some words, as in `writes to topic "orders"`.
 func (f fault) of(words string) string {
 	switch {
+	case f.subject != "":
+		return words + " for subject " + prose.Quote(f.subject)
 	case f.group != "":
 		return words + " for group " + prose.Quote(f.group)
 	case f.transactionalID != "":
@@ -212,7 +215,7 @@ func (c Config) problemOf(kind problem.Kind, group []refusal.Summary, now time.T
 		Cause:  f.clause(),
 		Detail: fmt.Sprintf("broker %d has refused %d; %s", c.NodeID, total.Count, details(refusals)),
 	}
-	p.Fix, p.Command = f.reason.Fix(f.topic, total.LargestBytes)
+	p.Fix, p.Command = f.reason.Fix(f.topic, f.subject, total.LargestBytes)
 	if f.group != "" {
 		p.Subject = problem.Group(f.group)
 	} else if f.transactionalID != "" {

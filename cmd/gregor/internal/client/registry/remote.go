@@ -87,7 +87,7 @@ func (r *remote) sendTo(
 	}
 	req.Header.Set("Content-Type", registryapi.ContentType)
 	req.Header.Set("Accept", registryapi.ContentType+", application/json")
-	req.Header.Set("User-Agent", "gregor") // with Go's default, a gregor would take it for Confluent's serializer
+	req.Header.Set("User-Agent", registryapi.CommandAgent) // a gregor would take Go's default for a serializer
 	if req.URL.User = base.User; base.User == nil && r.authorization != "" {
 		req.Header.Set("Authorization", r.authorization)
 	}
