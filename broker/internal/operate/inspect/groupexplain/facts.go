@@ -30,6 +30,8 @@ type facts struct {
 	flows   map[group.Partition]flow
 	// lastMoved has the commit of each topic that has moved last.
 	lastMoved map[string]groupcoord.Commit
+	// latestMoves has that of each member, once latestMove has been called.
+	latestMoves map[string]groupcoord.Commit
 	// dormant has the topics in which the offsets have outlasted their retention.
 	dormant map[string]bool
 	// assigned has the ids of the members that have partitions, hidden or not.

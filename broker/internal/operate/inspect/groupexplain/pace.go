@@ -3,8 +3,10 @@ package groupexplain
 import (
 	"fmt"
 	"math"
+	"strings"
 	"time"
 
+	"gregor/broker/internal/coordinator/groupcoord"
 	"gregor/broker/internal/coordinator/groupcoord/grouphistory"
 	"gregor/broker/internal/core/prose"
 	"gregor/broker/internal/operate/inspect/groupview"
@@ -18,7 +20,7 @@ import (
 const (
 	// prompt is how long the next record may have waited at a commit of a consumer that has no backlog.
 	prompt = 2 * time.Second
-	// smallBacklog is the most work that a consumer may have before it, if that does not grow.
+	// smallBacklog is limits the work that a consumer may have before it, and its age, if that does not change.
 	smallBacklog = time.Minute
 	// steadyWithin is the work by which a backlog may differ between two measurements without having changed.
 	steadyWithin = 500 * time.Millisecond
@@ -53,28 +55,48 @@ func measurePace(from, to mark, ends timeline, skips skipped.Ranges) pace {
 }
 
 // paceWindow returns the positions of a group between which its pace is measured. wait is that of its next record.
+//
+// A consumer with a backlog reads its partitions in turns. Their rates add up only if they are of the same time, so the
+// partition in which it has moved last chooses that for all.
 func (f *facts) paceWindow(p *groupview.Partition, wait time.Duration) (from, to mark, ok bool) {
 	commit, ok := f.commits[key(p)]
-	base := commit.Base
-	if commit.Moved-commit.Recent.At >= paceSpan.Milliseconds() || spansOutage(commit) {
-		base = commit.Recent
+	latest := f.latestMove(p)
+	began, ended := latest.Base.At, f.At.Wall
+	if latest.Moved-latest.Recent.At >= paceSpan.Milliseconds() || spansOutage(latest) {
+		began = latest.Recent.At
 	}
-	from, to = mark{base.Offset, base.At}, mark{commit.Offset, f.At.Wall}
-	still := f.since(commit.Moved)
+	still := f.since(latest.Moved)
 	stalled := min(wait, still)
-	switch overdue := commit.Rhythm.Known() && stalled >= f.commitDue(p); {
+	switch overdue := latest.Rhythm.Known() && stalled >= commitDue(latest); {
 	case isBehind(p) && !overdue && still-stalled < grouphistory.Window: // it has probably read on since the commit
-		to.at = commit.Moved
+		ended = latest.Moved
 	case still >= grouphistory.Window:
-		from = mark{commit.Offset, to.at - grouphistory.Window.Milliseconds()}
+		began = ended - grouphistory.Window.Milliseconds()
 	}
-	return from, to, ok
+	past := timeline{
+		{commit.Base.Offset, commit.Base.At}, {commit.Recent.Offset, commit.Recent.At},
+		{commit.Offset, commit.Moved}, {commit.Offset, ended},
+	}
+	return past.at(began), mark{commit.Offset, ended}, ok
+}
+
+// latestMove returns the commit that has moved last among those of the consumer of a partition.
+func (f *facts) latestMove(p *groupview.Partition) groupcoord.Commit {
+	owner := func(p *groupview.Partition) string { return strings.Join(p.Members, "") }
+	if f.latestMoves == nil {
+		f.latestMoves = map[string]groupcoord.Commit{}
+		for i := range f.view.Partitions {
+			other := &f.view.Partitions[i]
+			if commit := f.commits[key(other)]; commit.Moved > f.latestMoves[owner(other)].Moved {
+				f.latestMoves[owner(other)] = commit
+			}
+		}
+	}
+	return f.latestMoves[owner(p)]
 }
 
 // commitDue returns for how long records may wait before the consumer's next commit is late.
-func (f *facts) commitDue(p *groupview.Partition) time.Duration {
-	return max(2*f.commits[key(p)].Rhythm.Pause(), minCommitDue)
-}
+func commitDue(c groupcoord.Commit) time.Duration { return max(2*c.Rhythm.Pause(), minCommitDue) }
 
 // describe returns the verdict on a partition with lag that raises no alarm. Healthy and Behind each need evidence.
 func (f *facts) describe(p *groupview.Partition, name string, active time.Duration) finding {
@@ -83,7 +105,7 @@ func (f *facts) describe(p *groupview.Partition, name string, active time.Durati
 	if f.view.Type != shareType {
 		stalled = min(flow.likely, f.since(commit.Moved))
 	}
-	due, delay := f.commitDue(p), flow.likely-stalled
+	due, delay := commitDue(commit), flow.likely-stalled
 	switch {
 	case f.delaysRecords(p):
 		return found(Healthy, nextAge(p), "its next record in %s is %s old, and it committed the one before at an age of %s",
@@ -128,7 +150,7 @@ func (f *facts) whyNoProgressShows(p *groupview.Partition, name string, stalled 
 // is for how long its next record had waited when it committed.
 func (f *facts) holdsSmallBacklog(p *groupview.Partition, delay time.Duration) bool {
 	pace := f.flows[key(p)].pace
-	if pace.span < paceSpan/2 || float64(pace.left) >= *pace.read*smallBacklog.Seconds() {
+	if pace.span < paceSpan/2 || delay >= smallBacklog || float64(pace.left) >= *pace.read*smallBacklog.Seconds() {
 		return false
 	}
 	tolerated := steadyWithin
@@ -139,8 +161,9 @@ func (f *facts) holdsSmallBacklog(p *groupview.Partition, delay time.Duration) b
 	if f.view.Type == shareType {
 		inProgress = float64(len(p.Members))
 	}
-	growth := (*pace.arrived - *pace.read) * pace.span.Seconds()
-	return growth <= max(*pace.read*tolerated.Seconds(), inProgress)
+	// A backlog that has shrunk is no evidence either: a consumer that advances in large steps gains with each of them.
+	change := math.Abs(*pace.arrived-*pace.read) * pace.span.Seconds()
+	return change <= max(*pace.read*tolerated.Seconds(), inProgress)
 }
 
 // isReading reports whether a verdict is about the pace of a consumer.

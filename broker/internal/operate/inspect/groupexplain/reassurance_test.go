@@ -31,7 +31,7 @@ func TestHealthyDoesNotHideUnreadRecords(t *testing.T) {
 	}{
 		"locks expire":             {consumer(30, 70*s, 0, share, expired, finishing(0)), Unknown, unfinished, 1},
 		"locks expire, no rate":    {consumer(30, 70*s, 0, share, expired), Unknown, "not been measured", 1},
-		"one worker was lost":      {consumer(30, 70*s, 0, share, expired, finishing(2)), Healthy, "keeps up", 1},
+		"one worker was lost":      {consumer(30, 70*s, 0, share, expired, finishing(2)), Behind, "will catch up", 1},
 		"a new job after the loss": {consumer(1, s, 0, share, expired, finishing(0)), Healthy, "keeps up", 1},
 		"a long job":               {consumer(30, 70*s, 0, share, finishing(0)), Unknown, unfinished, 0},
 

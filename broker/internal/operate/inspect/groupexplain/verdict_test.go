@@ -169,7 +169,7 @@ func TestVerdicts(t *testing.T) {
 		"finished":          {consumer(0, 0, m, empty), Idle, "no members, and there is nothing to read"},
 		"unmeasured":        {consumer(0, 0, m, empty, unmeasured), Unknown, "its lag cannot be measured"},
 		"share":             {consumer(9, 5*m, 0, share, producing(0), finishing(0)), Slow, "unfinished"},
-		"busy queue":        {consumer(9, 5*m, 0, share, producing(1), finishing(2)), Healthy, "2 records a second while 1"},
+		"busy queue":        {consumer(9, 5*m, 0, share, producing(1), finishing(2)), Behind, "will catch up"},
 		"connect":           {consumer(0, 0, 0, connect), Unknown, `protocol "connect"`},
 	} {
 		if e := tt.facts.explanation(); e.Verdict != tt.want || !strings.Contains(e.Summary[0], tt.text) {

@@ -149,7 +149,7 @@ func (f *facts) delaysRecords(p *groupview.Partition) bool {
 	case compared && usual > earlier.base+jitter:
 		return false
 	case compared && usual >= earlier.base-jitter:
-		return nextAge(p) < usual+min(f.commitDue(p), evidenceLasts)
+		return nextAge(p) < usual+min(commitDue(commit), evidenceLasts)
 	}
 	// The waits may have shrunk because it is catching up, but then it would not rest before a record that is not due.
 	return nextAge(p) <= usual+commitInterval && min(gap, f.stalled(p)) >= minCommitDue
