@@ -18,7 +18,7 @@ import (
 
 // The thresholds of the description. docs/reference/groups.md states them.
 const (
-	// prompt is how long the next record may have waited at a commit of a consumer that has no backlog.
+	// prompt is the wait of the next record, at a commit, from which a consumer has a backlog.
 	prompt = 2 * time.Second
 	// smallBacklog is limits the work that a consumer may have before it, and its age, if that does not change.
 	smallBacklog = time.Minute
@@ -115,7 +115,7 @@ func (f *facts) describe(p *groupview.Partition, name string, active time.Durati
 			name, prose.Duration(f.since(commit.Moved)))
 	case !f.hasRead(p) || stalled >= min(due, evidenceLasts):
 		return found(Unknown, stalled, "%s", f.whyNoProgressShows(p, name, min(stalled, active)))
-	case (delay <= prompt && !flow.unseen) || f.holdsSmallBacklog(p, delay):
+	case (delay < prompt && !flow.unseen) || f.holdsSmallBacklog(p, delay):
 		return found(Healthy, 1, "it keeps up")
 	case flow.pace.read == nil:
 		return found(Unknown, delay, "it has records to read in %s, and its rate has not been measured yet", name)

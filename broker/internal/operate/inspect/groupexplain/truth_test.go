@@ -144,11 +144,21 @@ var kinds = []struct {
 		g.losing = true
 		// A quota lets a large fetch through, and then mutes the client until it has been paid for.
 		muted, share := g.between(time.Second, 50*time.Second), g.factor(0.05, 0.8)
+		var left float64 // by the last commit that moved
 		g.until(func() {
 			if g.every(muted) {
 				g.read(share*g.rate*muted.Seconds()/tick.Seconds(), g.end())
 			}
+			before := g.commit.Offset
 			g.consume(0, 0)
+			if g.commit.Offset == before {
+				return
+			}
+			// A commit that happens to cover more steps than the one before it can make the lag stop growing.
+			if float64(g.end()-g.commit.Offset) <= left+2*g.rate {
+				g.onset = g.now
+			}
+			left = float64(g.end() - g.commit.Offset)
 		})
 	}},
 }
