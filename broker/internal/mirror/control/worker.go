@@ -93,7 +93,8 @@ func startWorker(m *Manager, name string) *worker {
 		Config: &m.Config, manager: m, name: name, epoch: m.epoch, logger: m.Logger.With("link", name),
 		sourceDue: make(signal, 1), leadersDue: make(signal, 1), reading: make(chan struct{}, 1),
 		state: &stored{Link: link.Link{Name: name}}, outdated: true,
-		settingGaps: map[string][]inventory.Gap{}, ends: map[string]rules.Ends{}, notes: map[subject][]string{}, faults: map[subject]advice.Text{},
+		settingGaps: map[string][]inventory.Gap{}, ends: map[string]rules.Ends{}, notes: map[subject][]string{},
+		faults: map[subject]advice.Text{},
 	}
 	w.life, w.end = context.WithCancel(m.life)
 	w.superviseSubjects()
