@@ -24,27 +24,20 @@ func (a *Reporter) Start(supervisor *jobs.Supervisor, wake <-chan struct{}) (sto
 	var running sync.WaitGroup
 	sample := skipAfterPause(a.Sample)
 	running.Go(func() { job.Run(ctx, jobs.Schedule{First: firstSample, Every: sampleInterval, Wake: wake}, sample) })
-	running.Go(func() { a.followEnds(ctx) })
+	ends := supervisor.Job(jobs.Spec{Symptom: "the rates of groups cannot be measured", Fix: jobs.FixDisk})
+	schedule := jobs.Schedule{First: groupexplain.SampleInterval, Every: groupexplain.SampleInterval}
+	running.Go(func() { ends.Run(ctx, schedule, a.sampleEnds) })
 	return func() {
 		cancel()
 		running.Wait()
 	}
 }
 
-// followEnds calls SampleEnds regularly until ctx ends.
-func (a *Reporter) followEnds(ctx context.Context) {
-	ticker := time.NewTicker(groupexplain.SampleInterval)
-	defer ticker.Stop()
-	for {
-		select {
-		case <-ctx.Done():
-			return
-		case <-ticker.C:
-		}
-		if !problem.List(a.Checks()).Has(problem.DiskStalled) { // as in Sample
-			a.SampleEnds(ctx)
-		}
+func (a *Reporter) sampleEnds(ctx context.Context) error {
+	if !problem.List(a.Checks()).Has(problem.DiskStalled) { // as in Sample
+		a.SampleEnds(ctx)
 	}
+	return nil
 }
 
 // skipAfterPause leaves out one sample that is late because the machine has slept. Until the clients have woken too,
