@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"gregor/broker/internal/controlplane/clustertime"
+	"gregor/broker/internal/core/activity"
 	"gregor/broker/internal/core/api"
 	"gregor/broker/internal/core/cluster"
 	"gregor/broker/internal/core/diskwatch"
@@ -51,6 +52,7 @@ type instance struct {
 	logger      *slog.Logger
 	audit       *audit.Log
 	refusals    *refusal.Log
+	activity    *activity.Ledger
 	checks      health.Checks
 	jobs        *jobs.Supervisor
 	clock       *clustertime.Clock // the cluster's clock, for whatever is stored or expires
@@ -126,7 +128,9 @@ func newInstance(c Config) (*instance, error) {
 	b.protection = protection.NewGuard(b.fs, b.logger)
 	b.settings = dynconfig.New(conf, b.listeners, b.protection, b.jobs, b.logger)
 	b.quotas = quotaapi.NewManager(conf)
+	b.activity = activity.NewLedger(b.quotas, b.logger)
 	b.router = api.NewRouter(b.quotas)
+	b.router.CountActivity(b.activity)
 	b.replicas = replica.NewManager(replica.NewCatalog(), b.settings.Current, b.logger)
 	b.store = b.newStore()
 	b.maintenance = maintenance.New(b.replicas.Catalog(), b.settings.Current, b.jobs, b.logger, b.clock.Now)

@@ -92,6 +92,7 @@ func (b *instance) startInspection(ctx context.Context, s *services) error {
 		Leaders:       b.newPeerPool(),
 		Listeners:     b.listeners,
 		Connections:   b.server.Connections,
+		Activity:      b.activity,
 		Quotas:        b.quotas,
 		Audit:         b.audit,
 		ACLs:          s.acls,
@@ -117,6 +118,7 @@ func (b *instance) startInspection(ctx context.Context, s *services) error {
 	if recorder != nil {
 		b.onStop(recorder.Stop)
 	}
+	b.onStop(b.activity.Stop)
 	s.controlPlane.moves.Register(questions)
 	s.registry.Register(questions)
 	credentialapi.AnswerComparisons(questions, b.listeners.SASL().Users())
@@ -221,6 +223,7 @@ func (b *instance) metricSources(s *services) monitoring.Sources {
 		Registry:      s.registry,
 		SearchedBytes: s.inspection.searchedBytes.Load,
 		Conversions:   b.conversions.Stats,
+		Throttled:     b.activity.ThrottledTimes,
 		DeadLetters:   s.records.deadLetters.Stats,
 		Losses:        s.records.losses.All,
 		Delivery:      s.records.delivery.Stats,

@@ -54,13 +54,17 @@ func (b *instance) createServer(_ context.Context, s *services) (err error) {
 	}
 	s.server.spill = workspace.SpillArea(b.conf)
 	c := wire.Config{
-		Listen:          b.bind,
-		Handler:         b.router,
-		Precheck:        b.router.Precheck,
-		Logger:          b.loggers.Logger(logOfWire),
-		Supports:        b.router.Supports,
-		NewBody:         listeners.NewBody,
-		Delay:           func(peer netip.Addr) time.Duration { return b.quotas.Connect(peer.String(), time.Now()) },
+		Listen:   b.bind,
+		Handler:  b.router,
+		Precheck: b.router.Precheck,
+		Logger:   b.loggers.Logger(logOfWire),
+		Supports: b.router.Supports,
+		NewBody:  listeners.NewBody,
+		Delay: func(peer netip.Addr) time.Duration {
+			delay := b.quotas.Connect(peer.String(), time.Now())
+			b.activity.CountDelayedConnection(delay)
+			return delay
+		},
 		Pace:            b.pace,
 		MaxFrame:        b.conf.SocketRequestMaxBytes,
 		MaxDecodedBytes: workspace.MaxRequestBytes(b.conf),

@@ -25,6 +25,7 @@ func (list segments) slice(turns readTurns, check readCheck, bound logPosition) 
 		s, err := list[i].slice(turns, check, bound)
 		if err != nil || s.Size > 0 {
 			s.Older = list[i].base < bound.segment
+			s.readableEnd = min(check.limit, bound.offset)
 			return s, err
 		}
 	}
@@ -59,22 +60,26 @@ func (s *segment) slice(turns readTurns, check readCheck, bound logPosition) (Sl
 	if !turns.loadsFirst() {
 		out.File = file
 	}
-	first, end, err := s.locate(turns, file, check, bound)
+	readableTo, err := s.endBelow(bound, file)
+	if err != nil {
+		out.Release()
+		return Slice{}, err
+	}
+	first, end, err := s.locate(turns, file, check, readableTo)
 	if err != nil || first.size == 0 {
 		out.Release()
 		return Slice{}, err
 	}
 	out.Pos, out.Size, out.Offset, out.FirstBatch = first.pos, int(end-first.pos), first.offset, first.size
+	out.readable = readableTo - first.pos
 	return out, nil
 }
 
 // locate returns the first batch of a slice, whose size is 0 if there is none, and the position of the slice's end.
 func (s *segment) locate(
-	turns readTurns, file vfs.File, check readCheck, bound logPosition,
+	turns readTurns, file vfs.File, check readCheck, readableTo int64,
 ) (first entryPosition, end int64, err error) {
-	if end, err = s.endBelow(bound, file); err != nil {
-		return entryPosition{}, 0, err
-	}
+	end = readableTo
 	if first, err = s.searchForOffsetOrEnd(file, check.offset, end); err != nil {
 		return entryPosition{}, 0, err
 	}

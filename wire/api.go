@@ -6,6 +6,7 @@ import (
 	"log/slog"
 	"net"
 	"net/netip"
+	"sync/atomic"
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kmsg"
@@ -61,6 +62,8 @@ type ConnInfo struct {
 	Session Session
 	// HandlerState is what the Handler keeps between requests. Only the connection's goroutine may use it.
 	HandlerState any
+	// Meter is where the Handler counts what the client writes and reads. Any goroutine may use it.
+	Meter atomic.Value
 
 	usage *usage // nil unless a Server has made it
 	conn  *conn  // likewise

@@ -56,6 +56,9 @@ func (c *ConnInfo) CountConverted(records int64) {
 // goroutine.
 func (c *ConnInfo) FromBroker() bool { return c != nil && c.conn != nil && c.conn.fromBroker.Load() }
 
+// Closed reports whether the connection has ended. It may be called from any goroutine.
+func (c *ConnInfo) Closed() bool { return c != nil && c.usage != nil && c.usage.closed.Load() }
+
 // Disconnect closes the connection at once and logs the cause. Requests that are waiting get no response. It may be
 // called from any goroutine.
 func (c *ConnInfo) Disconnect(cause error) {

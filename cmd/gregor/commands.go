@@ -69,6 +69,7 @@ func addCommands(root *cobra.Command, s streams) {
 	usage.Repeat(topicCommand, "produce", produce.Command(t))
 	usage.Repeat(topicCommand, "consume", consume.Command(t))
 	usage.Nest(topicCommand, find.EraseCommand(t))
+	usage.Nest(clusterCommand, stats.ClientsCommand(t))
 	usage.Repeat(dataCommand, "backup restore", restoreCommand(s))
 	nested := func() map[*cobra.Command][]*cobra.Command {
 		return map[*cobra.Command][]*cobra.Command{

@@ -30,6 +30,7 @@
 //	stamp     a line of text with a checksum, as a witness for another file
 //	loglimit  a limit on repeated log lines
 //	refusal   the requests that were refused, with their reasons and fixes
+//	activity  what each application has written and read, and which quotas have made it wait
 //	prose     numbers and names in sentences and in shell commands
 //	testhook  lets tests reach the parts of a running broker
 //

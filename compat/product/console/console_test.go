@@ -106,15 +106,16 @@ func clients(t *testing.T, b *browser, broker *harness.Broker) {
 		t.Helper()
 		for _, width := range []int64{1100, 1280, 1400} {
 			b.show(screen{width, 900, "light"})
-			if cut := eval[int](b, `(e => e.scrollWidth - e.clientWidth)(document.querySelector(".scroll"))`); cut > 0 {
+			cut := eval[int](b, `Math.max(...[...document.querySelectorAll(".scroll")].map(e => e.scrollWidth - e.clientWidth))`)
+			if cut > 0 {
 				t.Errorf("%s: %d px of the table are cut off at %d px", eval[string](b, "location.pathname"), cut, width)
 			}
 		}
 		b.show(desktopLight)
 	}
 	b.follow("Clients")
-	b.see("storefront", "billing", shownHostile)
-	b.miss("billing-1")
+	b.see("Busiest applications", "storefront", "billing", shownHostile)
+	b.waitFor(`!document.getElementById("clients").innerText.includes(%s)`, "billing-1")
 	b.audit("clients")
 	fits()
 	b.filter("billing")

@@ -181,6 +181,8 @@ func (s session) useCluster() {
 	s.get("/clients?limit=1001", 400)
 	s.get("/clients/applications?sort=-connections", 200)
 	s.get("/clients/applications?limit=1001", 400)
+	s.get("/clients/traffic?span=1h&topic=orders", 200).want(200, "last_write")
+	s.get("/clients/traffic?span=1d", 400)
 	s.dial().ProduceSync(s.t.Context(), &kgo.Record{Topic: "orders", Partition: 2, Timestamp: time.Now().AddDate(1, 0, 0)})
 	s.get("/clients/refusals?sort=-count", 200).want(200, "invalid_timestamp")
 	s.get("/clients/refusals?sort=colour", 400)

@@ -72,6 +72,13 @@ func (m *Manager) All(f func(Entity, Values)) {
 // Any says whether there is a quota of the kind at all.
 func (m *Manager) Any(k Kind) bool { return m.table.some[k].Load() }
 
+// Find returns the quota of a kind that applies to a client, and the entity that it is set for. That is zero for the
+// rate of SetFallback.
+func (m *Manager) Find(k Kind, user, client string) (setFor Entity, rate float64, found bool) {
+	l, found := m.table.find(k, user, client)
+	return l.at, l.rate, found
+}
+
 // Use records what a client used and returns how long it has to be quiet.
 func (m *Manager) Use(k Kind, user, client string, v float64, now time.Time) time.Duration {
 	t := &m.table

@@ -66,6 +66,7 @@ func (t *table) all() map[Entity]Values {
 type limit struct {
 	rate  float64
 	share Entity
+	at    Entity // whom it is set for; zero for a fallback
 }
 
 // find looks the quota of a client up, the most specific first (KIP-55).
@@ -79,11 +80,11 @@ func (t *table) find(k Kind, user, client string) (limit, bool) {
 		{id, id}, {Entity{Client: Default}, id},
 	} {
 		if v, ok := t.of[try.at][k.String()]; ok {
-			return limit{v, try.share}, true
+			return limit{v, try.share, try.at}, true
 		}
 	}
 	if rate := t.fallback[k]; rate > 0 {
-		return limit{rate, id}, true
+		return limit{rate: rate, share: id}, true
 	}
 	return limit{rate: math.Inf(1)}, false
 }
@@ -95,7 +96,7 @@ func (t *table) findIP(ip string) (limit, bool) {
 	share := Entity{IP: ip}
 	for _, at := range [...]Entity{share, {IP: Default}} {
 		if v, ok := t.of[at][Connection.String()]; ok {
-			return limit{v, share}, true
+			return limit{v, share, at}, true
 		}
 	}
 	return limit{}, false

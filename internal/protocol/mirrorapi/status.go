@@ -42,7 +42,9 @@ type Link struct {
 	OffsetsAgeMs int64    `json:"offsets_age_ms"`   // since they were last copied
 	Warnings     []string `json:"warnings,omitempty"`
 	Topics       []Topic  `json:"topics,omitzero"`
-	Pending      []string `json:"pending,omitempty"` // topics that the link has yet to create here
+	// Throttle is a sentence about the quota of the source that slows the copy down now.
+	Throttle string   `json:"throttle,omitempty"`
+	Pending  []string `json:"pending,omitempty"` // topics that the link has yet to create here
 	// Missing repeats the warnings about other state that should be here.
 	Missing []string `json:"missing,omitempty"`
 	// Notices repeats the warnings about state that the link was not asked to copy, or cannot. They hold nothing up.

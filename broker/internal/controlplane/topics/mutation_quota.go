@@ -28,6 +28,7 @@ func (m *mutationQuota) take(n int) error {
 		return nil
 	}
 	delay, ok := m.quotas.Mutate(m.req.Principal.Name, m.req.ClientID, n, m.strict, time.Now())
+	m.req.CountThrottle(quota.Mutation, delay)
 	m.delay = max(m.delay, delay)
 	if !ok {
 		return kafkaerr.New(kerr.ThrottlingQuotaExceeded, "The throttling quota has been exceeded.")

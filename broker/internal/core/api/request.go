@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"log/slog"
 
+	"gregor/broker/internal/core/activity"
 	"gregor/wire"
 )
 
@@ -17,6 +18,7 @@ type Request struct {
 	FromBroker bool
 
 	authorizer Authorizer
+	activity   *activity.Ledger // nil if nothing is counted
 }
 
 // self is how logs name this broker, whose own questions have no principal.

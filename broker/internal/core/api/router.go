@@ -8,6 +8,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"gregor/broker/internal/core/activity"
 	"gregor/internal/limits/quota"
 	"gregor/internal/protocol/traits"
 	"gregor/wire"
@@ -45,6 +46,7 @@ type Route struct {
 type Router struct {
 	quotas     *quota.Manager
 	authorizer Authorizer
+	activity   *activity.Ledger
 	routes     []Route             // indexed by key; Handle is nil in the gaps
 	private    []Route             // gregor's own APIs, whose keys are far above Kafka's
 	isPeer     func(id int32) bool // nil without a cluster
@@ -156,7 +158,7 @@ func (r *Router) HandleOwn(ctx context.Context, parsed *wire.Request) wire.Reply
 
 // Identify returns the request as a handler gets it, with its sender and the authorizer.
 func (r *Router) Identify(parsed *wire.Request) Request {
-	req := Request{Request: parsed, Principal: Anonymous(), authorizer: r.authorizer}
+	req := Request{Request: parsed, Principal: Anonymous(), authorizer: r.authorizer, activity: r.activity}
 	req.identify()
 	req.FromBroker = r.fromBroker(req)
 	return req

@@ -17,10 +17,13 @@ func (r *Router) throttle(req Request, reply wire.Reply, began time.Time) wire.R
 	user := req.Principal.Name
 	if kmsg.Key(req.Key) == kmsg.Produce && r.quotas.Any(quota.Produce) {
 		delay = r.quotas.Use(quota.Produce, user, req.ClientID, float64(req.Size), time.Now())
+		req.CountThrottle(quota.Produce, delay)
 	}
 	if !began.IsZero() && !reply.Silent {
 		now := time.Now()
-		delay = max(delay, r.quotas.Use(quota.Request, user, req.ClientID, 100*now.Sub(began).Seconds(), now))
+		forTime := r.quotas.Use(quota.Request, user, req.ClientID, 100*now.Sub(began).Seconds(), now)
+		req.CountThrottle(quota.Request, forTime)
+		delay = max(delay, forTime)
 	}
 	switch {
 	case delay <= reply.Mute || reply.Close != "":

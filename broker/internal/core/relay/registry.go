@@ -130,6 +130,7 @@ func (r *Registry) charge(req api.Request, kind quota.Kind, amount float64) {
 		return
 	}
 	delay := r.config.Quotas.Use(kind, req.Principal.Name, req.ClientID, amount, time.Now())
+	req.CountThrottle(kind, delay)
 	r.throttles.extend(client{req.Principal.Name, req.ClientID}, delay)
 }
 

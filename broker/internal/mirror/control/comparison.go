@@ -29,7 +29,8 @@ type comparison struct {
 	needed          map[string][]string // the topics that are copied because these others depend on them
 	dependenciesErr error
 
-	sourceACLs []acl.Rule // once they have been read
+	sourceACLs   []acl.Rule   // once they have been read
+	sourceQuotas sourceQuotas // likewise
 
 	kind       inventory.Kind // whose carrier is running
 	gaps       []inventory.Gap

@@ -9,6 +9,7 @@ import (
 	"path"
 	"slices"
 	"strconv"
+	"time"
 
 	"gregor/broker/internal/core/configsync"
 	"gregor/broker/internal/mirror/link"
@@ -67,6 +68,7 @@ func (c *comparison) readQuotas(ctx context.Context, local map[string]string) (m
 	if err != nil {
 		return nil, err
 	}
+	c.sourceQuotas = sourceQuotas{all, time.Now()}
 	wanted := map[string]string{}
 	var closing, invalid []string
 	for _, q := range all {

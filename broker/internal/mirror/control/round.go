@@ -123,6 +123,7 @@ func (r *round) copyAll(ctx context.Context) {
 	r.mu.Unlock()
 	_ = r.carryAll(ctx, false, inState(r.topics(), mirrorapi.Mirroring))
 	r.observePositions()
+	r.publishQuotas()
 	r.publishGaps(ctx)
 }
 

@@ -78,6 +78,7 @@ func (m *Manager) status(ctx context.Context, req api.Request, r mirrorapi.Statu
 		}
 		topics = slices.DeleteFunc(topics, func(t topic) bool { return !req.May(api.Describe, api.Topic(t.name)) })
 		reports := w.gather(ctx, unpromoted(topics), false)
+		l.Throttle = w.describeThrottle(req, reports)
 		for _, t := range topics {
 			described := w.describeTopic(t, reports[t.name])
 			if !r.Partitions {

@@ -63,6 +63,7 @@ type worker struct {
 
 	// These come from the last round, and are replaced as a whole under mu.
 	lastListing       map[string]remote.Topic
+	lastQuotas        sourceQuotas
 	lastReaders       remote.Groups
 	lastSubscriptions map[subscription]bool
 }

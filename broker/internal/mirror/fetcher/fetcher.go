@@ -234,6 +234,12 @@ func (f *fetcher) fetch(ctx context.Context, req *kmsg.FetchRequest) (*kmsg.Fetc
 	}
 	f.notBefore = f.router.pacer.Charge(asked, size, f.source.Rate)
 	pause := min(time.Duration(resp.ThrottleMillis)*time.Millisecond, maxThrottle)
+	if pause > 0 {
+		until := time.Now().Add(pause).UnixMilli()
+		for c := range f.session.All() {
+			c.update(func(s *status) { s.throttledUntil = until })
+		}
+	}
 	if size == 0 && req.MaxWaitMillis > 0 {
 		pause = max(pause, time.Millisecond-time.Since(asked)) // a source that does not park must not make this spin
 	}

@@ -49,6 +49,7 @@ type status struct {
 	needsEpoch          bool // the log was cut under this leader epoch
 	reason, failure     string
 	stopped             *log.Stopped
+	throttledUntil      int64 // the end of the last pause that a quota of the source has asked for, in Unix milliseconds
 }
 
 var errNeedsEpoch = errors.New("waiting for the controller to raise the leader epoch")

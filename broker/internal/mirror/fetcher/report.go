@@ -10,6 +10,9 @@ import (
 	"gregor/internal/protocol/mirrorapi"
 )
 
+// throttleLingers is how long after a pause a link still counts as throttled. A quota lets it run between two pauses.
+const throttleLingers = 15 * time.Second
+
 // Report implements link.Reporter.
 func (m *Manager) Report(name string) (reports []link.PartitionReport) {
 	now := time.Now().UnixMilli()
@@ -44,6 +47,7 @@ func (p *partition) report(now int64) link.PartitionReport {
 		LastStable: p.Log.LastStable(), Reason: s.reason, Failure: s.failure,
 		ReleasedEarly: s.releasedEarly, NeedsEpoch: s.needsEpoch,
 	}
+	r.Throttled = now < s.throttledUntil+throttleLingers.Milliseconds()
 	// In this order, a transaction whose COMMIT marker arrives meanwhile is in one of the two.
 	r.OpenTransaction = p.hasOpenTransaction()
 	r.Holds = p.holds()

@@ -30,6 +30,8 @@ type PartitionReport struct {
 	NeedsEpoch bool `json:"needs_epoch,omitempty"`
 	// Verified says that the local log has passed the comparison with the source's current leader.
 	Verified bool `json:"verified,omitempty"`
+	// Throttled says that a quota of the source has just made the link wait.
+	Throttled bool `json:"throttled,omitempty"`
 
 	// Loss describes offsets that were copied and are missing from the local log, the first of which is FirstMissing.
 	Loss         string `json:"loss,omitempty"`

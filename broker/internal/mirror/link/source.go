@@ -33,6 +33,8 @@ type Source struct {
 	ClusterID string   // that the source must report
 	Servers   []string // HOST:PORT
 	Rate      int64    // bytes a second for this broker; 0 is no limit
+	// User is whom the source's quotas take the link for. It is empty if only the source can tell.
+	User string
 	// Outdated is closed when the link has changed. Its user then closes its connections and calls Sources.Get again.
 	Outdated <-chan struct{}
 
@@ -60,7 +62,7 @@ func NewSource(l Link, settings mirrorapi.Source, brokerKeys clientauth.AWSKeys,
 	}
 	s := &Source{
 		Link: l.Name, ClusterID: l.ClusterID, Servers: settings.Servers, Rate: l.Rate, sealed: l.Source,
-		brokerKeys: brokerKeys, guard: guard,
+		brokerKeys: brokerKeys, guard: guard, User: userOf(settings),
 	}
 	s.hideSecrets.Store(secretHider(settings))
 	security, err := s.newSecurity(settings)
@@ -70,6 +72,19 @@ func NewSource(l Link, settings mirrorapi.Source, brokerKeys clientauth.AWSKeys,
 	s.dialer = peers.Dialer{ClientID: cmp.Or(settings.ClientID, "gregor-mirror-"+l.Name), Security: security}
 	return s, nil
 }
+
+func userOf(settings mirrorapi.Source) string {
+	switch {
+	case settings.TokenAuth:
+		return ""
+	case settings.Mechanism == "" && settings.TLS["ssl.keystore.key"] == "":
+		return "ANONYMOUS"
+	}
+	return settings.User
+}
+
+// ClientID returns the client id of the link at the source.
+func (s *Source) ClientID() string { return s.dialer.ClientID }
 
 // SetNetwork makes s connect through n, and not through the operating system. It must precede Dial.
 func (s *Source) SetNetwork(n network.Network) { s.dialer.DialContext = n.DialContext }

@@ -6,6 +6,7 @@ import (
 
 	"gregor/broker/internal/coordinator/groupcoord"
 	"gregor/broker/internal/coordinator/txncoord"
+	"gregor/broker/internal/core/activity"
 	"gregor/broker/internal/core/cluster"
 	"gregor/broker/internal/core/relay"
 	"gregor/broker/internal/operate/inspect/accessview"
@@ -56,6 +57,7 @@ type Parts struct {
 	Leaders     cluster.Client
 	Listeners   *listeners.Set
 	Connections func() []wire.Connection
+	Activity    *activity.Ledger
 	Quotas      *quota.Manager
 	Audit       *audit.Log
 	ACLs        *authorizer.Authorizer
@@ -129,6 +131,8 @@ func Register(r *relay.Registry, p Parts) (recorder *history.Recorder, reporter 
 		schemaview.Register(r)
 	}
 	txnview.Register(r, txnview.Config{Catalog: p.Catalog, Coordinator: p.Transactions, Now: p.Now})
-	clientview.Register(r, clientview.Config{NodeID: p.NodeID, Connections: p.Connections})
+	clientview.Register(r, clientview.Config{
+		NodeID: p.NodeID, Connections: p.Connections, Activity: p.Activity, Catalog: p.Catalog,
+	})
 	return recorder, reporter
 }

@@ -9,6 +9,7 @@ import (
 	"gregor/broker/internal/core/controller"
 	"gregor/broker/internal/records/conversion"
 	"gregor/broker/internal/server/clientmetrics/telemetry"
+	"gregor/internal/protocol"
 )
 
 func writeConversions(p *page, clients []conversion.Stats) {
@@ -30,6 +31,19 @@ func writeConversions(p *page, clients []conversion.Stats) {
 		amounts, func(a amount) int64 { return a.records })
 	addEach(p.counter("gregor_converted_bytes_total", "Bytes converted between message formats."),
 		amounts, func(a amount) int64 { return a.bytes })
+}
+
+// writeThrottling takes its labels from the quotas, which operators choose, and not from the clients.
+func writeThrottling(p *page, times map[protocol.ClientQuota]time.Duration) {
+	seconds := make(map[labelSet]float64, len(times))
+	for q, waited := range times {
+		seconds[labels("quota", q.Key, "user", q.User, "client_id", q.ClientID)] = waited.Seconds()
+	}
+	f := p.counter("gregor_quota_throttled_seconds_total",
+		"Time for which a quota has made connections wait. The labels say whom the quota is set for.")
+	for _, l := range slices.Sorted(maps.Keys(seconds)) {
+		f.addFloat(l, seconds[l])
+	}
 }
 
 // writeTelemetry writes what clients have pushed (KIP-714). For example, org.apache.kafka.producer.record.send.total

@@ -45,6 +45,7 @@ func (s *Server) collectBroker(ctx context.Context, p *page, src *Sources) {
 	writeRegistry(p, src)
 	writeScrub(p, src.Scrub())
 	writeConversions(p, src.Conversions())
+	writeThrottling(p, src.Throttled())
 	writeShareFetches(p, src.ShareFetches())
 	writeCluster(p, topics, src.Cluster.Snapshot())
 	p.gauge("gregor_active_controller", "Whether this broker is the controller.").set(oneIf(src.IsController()))

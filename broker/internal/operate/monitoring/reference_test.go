@@ -39,6 +39,7 @@ var labelsOfMetrics = []struct{ names, labels string }{
 	{"mirror_.*", "link topic"},
 	{"problem", "kind impact"},
 	{"quorum_member_.*", "node role"},
+	{"quota_throttled_seconds_total", "quota user client_id"},
 	{"registry_requests_total", "status"},
 	{"replica_lag.*", "topic partition replica"},
 	{"request_errors_total", "api code error"},

@@ -43,6 +43,7 @@ import (
 	"gregor/broker/internal/storage/maintenance"
 	"gregor/broker/internal/tiered/remotelog"
 	"gregor/internal/problem"
+	"gregor/internal/protocol"
 	"gregor/log/logdir"
 	"gregor/wire"
 )
@@ -71,6 +72,7 @@ type Sources struct {
 	Cleaner      func() maintenance.CleanerStats
 	Archive      func() archiver.Stats
 	Conversions  func() []conversion.Stats
+	Throttled    func() map[protocol.ClientQuota]time.Duration
 	DeadLetters  func() []deadletter.Stats
 	Losses       func() []unfinished.Count
 	Delivery     func() []delivery.Stats

@@ -5,6 +5,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kerr"
 
+	"gregor/broker/internal/core/activity"
 	"gregor/internal/protocol/topickey"
 	"gregor/log"
 	"gregor/log/batch"
@@ -90,7 +91,20 @@ func (f *fetch) noteConsumed(p *partitionFetch) {
 	if f.handler.countTraffic {
 		p.partition.Topic.Traffic.FetchedBytes.Add(int64(p.size()))
 	}
+	f.req.Meter().Fetched(p.topic.Name, p.fetched())
 	f.noteRefetch(p)
+}
+
+// fetched describes the records of p without reading them.
+func (p *partitionFetch) fetched() activity.Fetched {
+	out := activity.Fetched{Partition: p.Partition.Partition, From: p.FetchOffset, Bytes: int64(p.size())}
+	if p.converted != nil {
+		// Converted records may need more room than the response has, so the count is never exact.
+		out.Records, _ = p.converted.slice.CountOffsets(p.FetchOffset)
+	} else {
+		out.Records, out.Exact = p.slice.CountOffsets(p.FetchOffset)
+	}
+	return out
 }
 
 // noteRefetch has the records of p checked in the background if they are sent again and again.

@@ -290,6 +290,7 @@ func (f *fetch) reply() wire.Reply {
 	now, quotas, user := time.Now(), f.handler.quotas, f.req.Principal.Name
 	exceeded := quotas.Use(quota.Consume, user, f.client.ID, 0, now) > 0
 	delay := quotas.Use(quota.Consume, user, f.client.ID, float64(f.bytesRead), now)
+	f.req.CountThrottle(quota.Consume, delay)
 	// A first batch that is larger than the whole quota would never fit, so the client pays for it afterwards. So does
 	// one of version 0, which has no throttle time to explain a response without partitions.
 	neverFits := !exceeded && float64(f.bytesRead) > quotas.Window(quota.Consume, user, f.client.ID)

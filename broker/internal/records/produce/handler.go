@@ -12,6 +12,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"gregor/broker/internal/coordinator/txncoord"
+	"gregor/broker/internal/core/activity"
 	"gregor/broker/internal/core/api"
 	"gregor/broker/internal/core/refusal"
 	"gregor/broker/internal/records/conversion"
@@ -261,7 +262,7 @@ func (h *Handler) appendPartition(
 		return err
 	}
 	h.noteConverted(req.Request, t, in.Records, appended)
-	h.countTraffic(t, appended, in.Records)
+	h.countTraffic(req.Meter(), t, appended, in.Records)
 	res.BaseOffset = appended.BaseOffset
 	res.LogAppendTime = -1
 	// For a duplicate Kafka sends the timestamp of the stored batch, whatever the topic's timestamp type.
@@ -330,16 +331,20 @@ func (h *Handler) checkWritable(p *replica.Partition, size int, acksAll bool, se
 	}
 }
 
-func (h *Handler) countTraffic(t *replica.Topic, appended log.Appended, records []byte) {
-	if !h.config.CountTraffic || appended.LastOffset < 0 || appended.Duplicate {
+// countTraffic counts what was appended for its topic, and for its writer unless that is nil.
+func (h *Handler) countTraffic(writer *activity.Meter, t *replica.Topic, appended log.Appended, records []byte) {
+	if appended.LastOffset < 0 || appended.Duplicate {
 		return
 	}
 	count := appended.LastOffset - appended.BaseOffset + 1
 	if t.Config().Restoring {
 		count = countRestored(records)
 	}
-	t.Traffic.ProducedRecords.Add(count)
-	t.Traffic.ProducedBytes.Add(int64(len(records)))
+	writer.Wrote(t.Name, int64(len(records)), count)
+	if h.config.CountTraffic {
+		t.Traffic.ProducedRecords.Add(count)
+		t.Traffic.ProducedBytes.Add(int64(len(records)))
+	}
 }
 
 // acknowledge decides whether the response has to wait for an appended batch.

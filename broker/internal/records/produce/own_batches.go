@@ -19,7 +19,7 @@ func (h *Handler) Append(ctx context.Context, p *replica.Partition, records []by
 	if err != nil {
 		return err
 	}
-	h.countTraffic(p.Topic, appended, records)
+	h.countTraffic(nil, p.Topic, appended, records)
 
 	woken := make(log.Signal, 1)
 	defer p.Log.Unwatch(woken)

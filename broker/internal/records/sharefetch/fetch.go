@@ -92,6 +92,7 @@ func (r *request) fetch(now time.Time) bool {
 	if r.bytes > 0 {
 		quotas := r.handler.config.Quotas
 		r.overQuota = quotas.Borrow(quota.Consume, r.req.Principal.Name, r.req.ClientID, float64(r.bytes), time.Now())
+		r.req.CountThrottle(quota.Consume, r.overQuota)
 	}
 	return finished
 }

@@ -47,7 +47,7 @@ func (r *request) reply() wire.Reply {
 		p := &r.partitions[i]
 		if p.acknowledging || p.added || p.fetchErr != nil || len(p.acquired) > 0 {
 			body.partitions = append(body.partitions, partitionResponse{p, p.currentLeader(&hints)})
-			h.countDelivered(p)
+			h.countDelivered(r.req, p)
 		}
 	}
 	body.leaders = hints.Nodes

@@ -3,6 +3,7 @@ package sharefetch
 import (
 	"sync/atomic"
 
+	"gregor/broker/internal/core/api"
 	"gregor/broker/internal/records/sharefetch/sharepartition"
 )
 
@@ -84,11 +85,13 @@ func (c *counters) addAcknowledged(counts acknowledgedCounts) {
 	}
 }
 
-func (h *Handler) countDelivered(p *partitionRequest) {
+func (h *Handler) countDelivered(req api.Request, p *partitionRequest) {
 	if len(p.acquired) == 0 {
 		return
 	}
-	h.counters.delivered.Add(p.acquiredCount())
+	records := p.acquiredCount()
+	h.counters.delivered.Add(records)
+	req.Meter().Read(p.partition.Topic.Name, int64(p.records.size), records)
 	if h.config.CountTraffic {
 		p.partition.Topic.Traffic.FetchedBytes.Add(int64(p.records.size))
 	}

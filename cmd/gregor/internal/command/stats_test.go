@@ -21,4 +21,10 @@ func TestStatsViews(t *testing.T) {
 	command.Prints("0.0 records/s 0B/s (total)", "live", "-n", "1", "--interval", "100ms")
 	command.Fails("at least 100ms", "live", "--interval", "0")
 	command.Fails("did you mean offsets?", "ofsets")
+
+	clients := b.Command(stats.ClientsCommand)
+	clients.Prints(" 68B 1 0B 0 - ", "orders", "--last", "1h")
+	clients.Prints("name no application", "empty")
+	clients.Fails("did you mean orders?", "order")
+	clients.Fails("from 1s to 1h", "--last", "2h")
 }

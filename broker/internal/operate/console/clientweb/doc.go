@@ -1,4 +1,5 @@
-// Package clientweb serves the open connections of all brokers, one by one and by application, as pages and as JSON.
+// Package clientweb serves the busiest applications, the open connections and the refusals of all brokers, as pages
+// and as JSON.
 //
 // The package has no locks and no goroutines.
 package clientweb

@@ -6,10 +6,15 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/twmb/franz-go/pkg/kerr"
+
+	"gregor/broker/internal/core/kafkaerr"
+	"gregor/broker/internal/core/relay"
 	"gregor/broker/internal/operate/console/ui"
 	"gregor/broker/internal/operate/console/web"
 	"gregor/broker/internal/operate/inspect/clientview"
 	"gregor/broker/internal/operate/inspect/refusalview"
+	"gregor/internal/protocol"
 )
 
 //go:embed templates
@@ -21,6 +26,7 @@ func Routes() []web.Route {
 	return []web.Route{
 		web.Get(web.API+"/clients", asJSON(connections)),
 		web.Get(web.API+"/clients/applications", asJSON(applications)),
+		web.Get(web.API+"/clients/traffic", asJSON(traffic)),
 		web.Get(web.API+"/clients/refusals", asJSON(refusals)),
 		web.Get("/clients", p.applications),
 		web.Get("/clients/connections", p.connections),
@@ -36,12 +42,19 @@ func (p pages) applications(w http.ResponseWriter, r *web.Request) error {
 	if slices.Contains(onlyOfConnections, strings.TrimPrefix(r.Param("sort"), "-")) {
 		return p.connections(w, r)
 	}
-	list, err := applications(r)
-	if err != nil {
+	var page struct {
+		Connected clientview.Applications
+		Busiest   protocol.TrafficReport
+	}
+	if err := relay.Together(
+		func() (err error) { page.Connected, err = applications(r); return err },
+		func() (err error) { page.Busiest, err = traffic(r); return err },
+	); err != nil {
 		return err
 	}
 	return p.templates.Render(w, r, "applications.html", ui.Page{
-		Title: "Clients", Section: ui.Clients, Silent: list.Silent, Refresh: true, Data: list,
+		Title: "Clients", Section: ui.Clients, Refresh: true, Data: page,
+		Silent: relay.JoinUnreachable(page.Connected.Silent, page.Busiest.Silent),
 	})
 }
 
@@ -71,6 +84,22 @@ func refusals(r *web.Request) (refusalview.Listed, error) {
 		return refusalview.Listed{}, err
 	}
 	return refusalview.List(r.Context(), r.Caller, q)
+}
+
+func traffic(r *web.Request) (protocol.TrafficReport, error) {
+	list, err := r.List()
+	if err != nil {
+		return protocol.TrafficReport{}, err
+	}
+	q := protocol.TrafficQuery{Topic: r.Param("topic"), Search: list.Search, Limit: list.Limit}
+	switch span := r.Param("span"); span {
+	case "", "5m":
+	case "1h":
+		q.LastMillis = protocol.OldestTraffic.Milliseconds()
+	default:
+		return protocol.TrafficReport{}, kafkaerr.New(kerr.InvalidRequest, "span=%.100q: must be 5m or 1h", span)
+	}
+	return clientview.Traffic(r.Context(), r.Caller, q)
 }
 
 func applications(r *web.Request) (clientview.Applications, error) {

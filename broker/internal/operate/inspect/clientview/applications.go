@@ -8,18 +8,15 @@ import (
 	"strings"
 	"time"
 
+	"gregor/broker/internal/core/activity"
 	"gregor/broker/internal/core/api"
 	"gregor/broker/internal/core/relay"
 	"gregor/broker/internal/operate/inspect/listing"
 	"gregor/internal/protocol"
 )
 
-const (
-	// MaxApplications limits the applications that one broker reports.
-	MaxApplications = 2000
-	// MaxNamed limits the hosts and the kinds of software that an application names.
-	MaxNamed = 4
-)
+// MaxApplications limits the connected applications that one broker reports.
+const MaxApplications = 2000
 
 // askApplications takes the text to search for.
 const askApplications = relay.Question[string, brokerApplications]("clients.applications")
@@ -29,7 +26,7 @@ type Application struct {
 	Name        string `json:"application"`
 	Principal   string `json:"principal"`
 	Connections int    `json:"connections"`
-	// Software and Hosts are sorted, and have only the first MaxNamed.
+	// Software and Hosts are sorted, and have only the first activity.MaxNamed.
 	Software      []string  `json:"software"`
 	Hosts         []string  `json:"hosts"`
 	LastRequestAt time.Time `json:"last_request_at,omitzero"`
@@ -126,17 +123,10 @@ func (all applications) add(part Application) {
 	}
 	a.Connections += part.Connections
 	a.BytesIn, a.BytesOut, a.Converted = a.BytesIn+part.BytesIn, a.BytesOut+part.BytesOut, a.Converted+part.Converted
-	a.Software, a.Hosts = firstOfBoth(a.Software, part.Software), firstOfBoth(a.Hosts, part.Hosts)
+	a.Software, a.Hosts = activity.FirstOfBoth(a.Software, part.Software), activity.FirstOfBoth(a.Hosts, part.Hosts)
 	if part.LastRequestAt.After(a.LastRequestAt) {
 		a.LastRequestAt = part.LastRequestAt
 	}
-}
-
-func firstOfBoth(a, b []string) []string {
-	both := append(a, b...)
-	slices.Sort(both)
-	both = slices.Compact(both)
-	return both[:min(len(both), MaxNamed)]
 }
 
 func (all applications) list() []Application {
@@ -158,34 +148,11 @@ func (names applicationNames) ofClient(c *Client) string {
 	return names.of(c.ClientID)
 }
 
-// of drops the parts of a client id that tell instances apart, as in consumer-billing-3 and in the ids of Kafka Streams.
 func (names applicationNames) of(clientID string) string {
 	name, ok := names[clientID]
 	if !ok {
-		parts := strings.Split(dropUUIDs(clientID), "-")
-		isNumber := func(part string) bool { return part != "" && strings.Trim(part, "0123456789") == "" }
-		name = cmp.Or(strings.Join(slices.DeleteFunc(parts, isNumber), "-"), clientID)
+		name = activity.ApplicationOf(clientID)
 		names[clientID] = name
 	}
 	return name
-}
-
-// dropUUIDs removes each UUID, with the hyphen or other separator before it.
-func dropUUIDs(id string) string {
-	const form = "xxxxxxxx-xxxx-xxxx-xxxx-xxxxxxxxxxxx"
-	isUUID := func(text string) bool {
-		for i := range len(form) {
-			if isHex := strings.IndexByte("0123456789abcdefABCDEF", text[i]) >= 0; !isHex && text[i] != '-' ||
-				isHex != (form[i] == 'x') {
-				return false
-			}
-		}
-		return true
-	}
-	for i := 0; i+len(form) <= len(id); i++ {
-		if isUUID(id[i:]) {
-			return strings.TrimRight(id[:i], "-_.:") + dropUUIDs(id[i+len(form):])
-		}
-	}
-	return id
 }

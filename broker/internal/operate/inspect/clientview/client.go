@@ -3,18 +3,15 @@ package clientview
 import (
 	"cmp"
 	"strconv"
-	"strings"
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"gregor/broker/internal/core/activity"
 	"gregor/broker/internal/core/api"
 	"gregor/internal/protocol"
 	"gregor/wire"
 )
-
-// maxText limits the bytes of a name that a client has chosen.
-const maxText = 255
 
 // Client is one open connection. Names are cut to 255 bytes, and bytes that are not UTF-8 are replaced.
 type Client struct {
@@ -43,23 +40,20 @@ type Client struct {
 
 func newClient(broker int32, c *wire.Connection) Client {
 	client := Client{
-		Broker: broker, Connection: c.ID, ClientID: clip(c.ClientID),
-		Software: clip(c.SoftwareName), SoftwareVersion: clip(c.SoftwareVersion),
+		Broker: broker, Connection: c.ID, ClientID: activity.Clip(c.ClientID),
+		Software: activity.Clip(c.SoftwareName), SoftwareVersion: activity.Clip(c.SoftwareVersion),
 		Address: c.Remote.String(), Listener: c.Listener, Since: c.Opened.UTC().Truncate(time.Millisecond),
 		BytesIn: c.BytesIn, BytesOut: c.BytesOut, Converted: c.Converted,
 		ProduceVersion: c.ProduceVersion, FetchVersion: c.FetchVersion,
 	}
 	if !c.LoggingIn {
-		client.Principal = cmp.Or(clip(c.User), api.Anonymous().String())
+		client.Principal = cmp.Or(activity.Clip(c.User), api.Anonymous().String())
 	}
 	if !c.LastRequest.IsZero() {
 		client.LastRequest, client.LastRequestAt = requestName(c.LastKey), c.LastRequest.UTC()
 	}
 	return client
 }
-
-// clip returns text that JSON does not change, so that all brokers sort it alike.
-func clip(text string) string { return strings.ToValidUTF8(text[:min(len(text), maxText)], "\uFFFD") }
 
 func requestName(key int16) string {
 	if key == protocol.QuestionKey {

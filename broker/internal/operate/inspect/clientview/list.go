@@ -4,9 +4,12 @@ import (
 	"context"
 	"slices"
 
+	"gregor/broker/internal/core/activity"
 	"gregor/broker/internal/core/api"
 	"gregor/broker/internal/core/relay"
 	"gregor/broker/internal/operate/inspect/listing"
+	"gregor/broker/internal/replication/replica"
+	"gregor/internal/protocol"
 	"gregor/wire"
 )
 
@@ -23,12 +26,19 @@ type Query struct {
 type Config struct {
 	NodeID      int32
 	Connections func() []wire.Connection
+	Activity    *activity.Ledger
+	Catalog     *replica.Catalog
 }
 
-// Register makes this broker answer the questions about its connections.
+// Register makes this broker answer the questions about clients.
 func Register(r *relay.Registry, c Config) {
 	relay.Answer(r, askClients, c.page)
 	relay.Answer(r, askApplications, c.applications)
+	relay.Answer(r, askTraffic, c.traffic)
+	relay.AnswerWaiting(r, protocol.ClientTraffic,
+		func(ctx context.Context, req api.Request, q protocol.TrafficQuery) (protocol.TrafficReport, error) {
+			return c.report(ctx, r.Caller(req), q)
+		})
 }
 
 func (c Config) clients(req api.Request) ([]Client, error) {

@@ -63,8 +63,13 @@ func Register(r *relay.Registry, c Config) {
 		if err != nil {
 			return Explanation{}, err
 		}
-		c.askLeaders(ctx, caller, f)
+		var quotas throttling
+		_ = relay.Together( // neither fails
+			quotas.asker(ctx, r.Unrestricted(), caller, f.view),
+			func() error { c.askLeaders(ctx, caller, f); return nil },
+		)
 		e := f.explanation()
+		quotas.addTo(&e)
 		e.Coordinator = caller.Cluster().Self
 		return e, nil
 	})

@@ -186,6 +186,7 @@ func (s *server) step(ctx context.Context, req api.Request, in stepRequest) (ste
 	}
 	if !in.Count {
 		s.registry.ChargeFetch(req, out.Bytes)
+		req.Meter().Read(t.Name, out.Bytes, int64(len(out.Records)))
 	}
 	return out, nil // also if ctx has ended: a broker that stops is no reason to end a tail on another
 }

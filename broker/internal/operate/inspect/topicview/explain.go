@@ -12,6 +12,7 @@ import (
 	"gregor/broker/internal/core/api"
 	"gregor/broker/internal/core/prose"
 	"gregor/broker/internal/core/relay"
+	"gregor/broker/internal/operate/inspect/clientview"
 	"gregor/broker/internal/operate/inspect/lossview"
 	"gregor/broker/internal/operate/inspect/mirrorview"
 	"gregor/broker/internal/operate/inspect/refusalview"
@@ -48,13 +49,18 @@ func Explain(ctx context.Context, c relay.Caller, q protocol.Subject) (protocol.
 		return protocol.TopicExplanation{}, err
 	}
 
+	var replicas []int32
+	for _, p := range partitions {
+		replicas = append(replicas, p.Replicas...)
+	}
 	var held txnview.Report
-	var lost []string
+	var lost, writers []string
 	var mirror, refused []advice.Text
 	e, scope := protocol.TopicExplanation{Topic: q.Name}, txnview.Scope{Topics: []string{q.Name}, Partition: q.Partition}
 	if err := relay.Together(
 		func() error { return addPlans(ctx, &e, c, partitions) },
 		func() (err error) { held, err = txnview.Holding(ctx, c, scope); return err },
+		func() (err error) { writers, err = clientview.Writers(ctx, c, q.Name, replicas); return err },
 		func() error { mirror = mirrorview.Explain(ctx, c, q.Name); return nil },
 		func() error {
 			lost = lossview.Explain(ctx, c, lossview.Scope{Topics: []string{q.Name}, Partition: q.Partition})
@@ -70,7 +76,7 @@ func Explain(ctx context.Context, c relay.Caller, q protocol.Subject) (protocol.
 	e.Transactions = held.Transactions
 	e.Silent = relay.JoinUnreachable(e.Silent, held.Silent)
 	summarize(&e, held)
-	e.Summary = slices.Concat(e.Advice.AddAll(mirror), lost, e.Advice.AddAll(refused), e.Summary)
+	e.Summary = slices.Concat(e.Advice.AddAll(mirror), lost, e.Advice.AddAll(refused), e.Summary, writers)
 	return e, nil
 }
 

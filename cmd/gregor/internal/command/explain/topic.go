@@ -25,7 +25,8 @@ func topicCommand(s *admin.Session) *cobra.Command {
 		Short: "Say why a topic's segments are still there, and when they will be deleted",
 		Long: `Says what retention and compaction will do next if nothing more is written, and
 which transactions hold the topic back. It names the writes that were refused in
-the last day. For one partition, it gives the reason why each segment is kept.`,
+the last day, and the main writers of the last hour. For one partition, it gives
+the reason why each segment is kept.`,
 		Example: `  gregor explain topic orders
   gregor explain topic orders --partition 2`,
 		Args:              usage.Args,

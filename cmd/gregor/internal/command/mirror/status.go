@@ -146,6 +146,9 @@ func printReport(p *terminal.Page, report mirrorapi.Report, countsNotices bool) 
 		if l.Reason != "" {
 			p.Linef("The source cannot be read: %s", l.Reason)
 		}
+		if l.Throttle != "" {
+			p.Linef("%s", l.Throttle)
+		}
 		switch {
 		case l.GroupPattern == "" || l.Stopped:
 		case l.OffsetsAgeMs < 0:
