@@ -126,6 +126,7 @@ func (b *instance) serve(_ context.Context, s *services) error {
 	b.onStop(b.replicas.RetryFailures(b.jobs, membership.LogFailureReporter(b.store.Events)))
 	b.onStop(s.storage.scrubber.Start(s.inspection.questions))
 	b.onStop(s.storage.files.Start())
+	b.onStop(s.storage.outlook.Start(b.jobs))
 	b.onStop(s.inspection.problems.Start(b.jobs, s.coordinators.markers.DoubtsChanged()))
 	b.attachMonitor(s)
 	b.server.Serve()

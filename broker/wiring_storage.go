@@ -14,6 +14,7 @@ import (
 	"gregor/broker/internal/storage/diskspace"
 	"gregor/broker/internal/storage/keyindex"
 	"gregor/broker/internal/storage/logdirapi"
+	"gregor/broker/internal/storage/outlook"
 	"gregor/internal/config"
 	"gregor/internal/meta"
 	"gregor/internal/problem"
@@ -24,6 +25,7 @@ import (
 type storageParts struct {
 	diskAlarm  *replica.DiskAlarm
 	disks      *diskspace.Guard
+	outlook    *outlook.Forecaster
 	compared   atomic.Pointer[clustersettings.Comparer] // for disks, once the cluster can be asked
 	files      *vanished.Watcher
 	keyIndexes *keyindex.Indexer
@@ -36,6 +38,11 @@ func (b *instance) startStorage(_ context.Context, s *services) error {
 	s.storage.diskAlarm = replica.NewDiskAlarm(b.logger, b.conf.LogDir, b.now)
 	b.checks.Add(repair.MissingOffsets(b.store.NodeID, b.conf, b.store.Dirs))
 	b.startDiskGuard(s)
+	s.storage.outlook = outlook.New(outlook.Config{
+		NodeID: b.store.NodeID, Catalog: b.replicas.Catalog(), Disks: s.storage.disks, Maintenance: b.maintenance,
+		Now: b.clock.Now, MachineNow: b.now,
+	})
+	b.checks.Add(s.storage.outlook.Problems)
 	b.watchShortages(s)
 	b.checks.Add(b.store.Problems)
 	b.checks.Add(b.store.LostPartitions)
@@ -49,7 +56,7 @@ func (b *instance) startStorage(_ context.Context, s *services) error {
 	})
 	b.settings.OnChange(s.storage.scrubber.SettingsChanged)
 	b.replicas.Observe(replica.Observer{Repaired: b.maintenance.Repaired})
-	b.testHook.Visit(&s.storage.scrubber, &s.storage.disks)
+	b.testHook.Visit(&s.storage.scrubber, &s.storage.disks, &s.storage.outlook)
 	return nil
 }
 

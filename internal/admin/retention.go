@@ -34,6 +34,37 @@ func LoweredRetention(
 	return change, len(change.Values) > 0
 }
 
+// ChangedRetention returns what to ask the brokers about new values, in case they let topics keep more. It reports false
+// unless they concern the retention of a topic, or the default of all brokers.
+func ChangedRetention(
+	kind kmsg.ConfigResourceType, name string, values map[string]*string,
+) (change protocol.RetentionChange, ok bool) {
+	keys := []string{"retention.ms", "retention.bytes", "local.retention.ms", "local.retention.bytes"}
+	if kind == kmsg.ConfigResourceTypeTopic {
+		isChanged := func(key string) bool { _, changed := values[key]; return changed }
+		ok = slices.ContainsFunc(keys, isChanged) || isChanged("cleanup.policy")
+		return protocol.RetentionChange{Topic: name, Values: values}, ok
+	}
+	if kind != kmsg.ConfigResourceTypeBroker || name != "" {
+		return change, false
+	}
+	change.Values = map[string]*string{}
+	for _, key := range keys {
+		if value := values["log."+key]; value != nil {
+			change.Values[key] = value
+		}
+	}
+	return change, len(change.Values) > 0
+}
+
+// GrowthConsequences returns the brokers' answer about a longer retention as consequences.
+func GrowthConsequences(clauses []string) (found []consequence.Consequence) {
+	for _, clause := range clauses {
+		found = append(found, consequence.Consequence{Text: clause})
+	}
+	return found
+}
+
 // RetentionConsequences puts the brokers' answer about a lower retention into words.
 func RetentionConsequences(e protocol.RetentionEffect) (found []consequence.Consequence) {
 	add := func(format string, args ...any) {

@@ -11,10 +11,22 @@ var (
 		Page: "operations/data-directories.md#when-a-disk-fills-up",
 	}
 
-	// DiskSpace means that a disk is 90% full or, on a broker with a console, will be full within a day.
+	// DiskSpace means that a disk is 90% full, or will be full within a day at a rate that has lasted.
 	// Symptom: disks.
 	// Fix: trim or delete a topic, lower its retention, remove other files, or enlarge the disk.
 	DiskSpace = Kind{Name: "disk_space", Impact: AtRisk, Page: "operations/data-directories.md#when-a-disk-fills-up"}
+
+	// DiskFilling means that a disk will be full within a week at a rate that has lasted.
+	// Symptom: disks.
+	// Fix: lower the retention of the topics that it names, or enlarge the disk.
+	DiskFilling = Kind{Name: "disk_filling", Impact: Note, Page: "operations/data-directories.md#will-the-disk-last"}
+
+	// FutureTimestamp means that a record dated far in the future keeps its segment, and all later ones, from expiring.
+	// Symptom: disks.
+	// Fix: correct the producer, and trim the partition past the record.
+	FutureTimestamp = Kind{
+		Name: "future_timestamp", Impact: WorkStalled, Page: "reference/storage.md#timestamps-in-the-future",
+	}
 
 	// OfflineLogDir means that a log directory cannot be used.
 	// Symptom: disks.

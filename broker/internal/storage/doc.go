@@ -5,6 +5,7 @@
 //
 //	maintenance  timed syncs, retention and compaction
 //	diskspace    stops producers before a disk is full, and deletes to make room
+//	outlook      forecasts where each disk will level off, or when it will be full
 //	logdirapi    the requests that describe log directories and move partitions between them
 //
 // These read logs, and write files of their own:

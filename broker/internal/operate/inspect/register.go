@@ -32,13 +32,13 @@ import (
 	"gregor/broker/internal/storage/diskspace"
 	"gregor/broker/internal/storage/keyindex"
 	"gregor/broker/internal/storage/maintenance"
+	"gregor/broker/internal/storage/outlook"
 	"gregor/broker/internal/tiered/remotelog"
 	"gregor/internal/admin/declared"
 	"gregor/internal/config"
 	"gregor/internal/limits/quota"
 	"gregor/internal/problem"
 	"gregor/log/logdir"
-	"gregor/log/vfs"
 	"gregor/wire"
 )
 
@@ -64,9 +64,9 @@ type Parts struct {
 	Declared    func() *declared.State
 
 	Catalog     *replica.Catalog
-	FS          vfs.FS
 	Dirs        *logdir.Set
 	Disks       *diskspace.Guard
+	Outlook     *outlook.Forecaster
 	Maintenance *maintenance.Manager
 	Archiver    *archiver.Archiver
 	Tiered      *remotelog.Reporter
@@ -95,7 +95,7 @@ func Register(r *relay.Registry, p Parts) (recorder *history.Recorder, reporter 
 	if conf.HTTP.Address != "" {
 		recorder = history.New(history.Config{
 			Topics: p.Catalog.All, LogBytes: replica.LogBytes, Syncs: p.Dirs.CommitStats,
-			LogDirs: conf.LogDirs, Usage: p.FS.Usage, Lags: source.Lags, Now: p.MachineNow,
+			Lags: source.Lags, Now: p.MachineNow,
 		})
 		recorder.Start()
 	}
@@ -118,9 +118,10 @@ func Register(r *relay.Registry, p Parts) (recorder *history.Recorder, reporter 
 		Version: p.Version, ClusterID: p.ClusterID, Catalog: p.Catalog, Dirs: p.Dirs, Disks: p.Disks, Quorum: p.Quorum,
 		Listeners: p.Listeners, InterBrokerListener: conf.InterBrokerListener, History: recorder, Now: p.MachineNow,
 		NodeID: p.NodeID, Settings: p.Settings, Checks: p.Problems, HasACLs: p.ACLs != nil, SampleEnds: explainer.SampleEnds,
+		Outlook: p.Outlook,
 	})
 	topicview.Register(r, topicview.Config{
-		Catalog: p.Catalog, Cluster: p.Cluster, Settings: p.Settings, Maintenance: p.Maintenance,
+		Catalog: p.Catalog, Cluster: p.Cluster, Settings: p.Settings, Maintenance: p.Maintenance, Outlook: p.Outlook,
 		Archiver: p.Archiver, Tiered: p.Tiered, Delivery: p.Delivery, Groups: p.Unfinished, History: recorder, Now: p.Now,
 	})
 	recordview.Register(r, recordview.Config{

@@ -18,6 +18,7 @@ import (
 	"gregor/broker/internal/core/cluster"
 	"gregor/broker/internal/operate/inspect/brokerview"
 	"gregor/broker/internal/operate/inspect/history"
+	"gregor/broker/internal/storage/outlook"
 	"gregor/broker/internal/testkit/brokertest"
 	"gregor/broker/internal/testkit/kafkatest"
 	"gregor/broker/internal/testkit/webtest"
@@ -42,6 +43,7 @@ func (c *clock) sample(after time.Duration, brokers ...*brokertest.Broker) {
 	c.elapsed.Add(int64(after))
 	for _, b := range brokers {
 		brokertest.Part[*history.Recorder](b).Sample(b.T.Context())
+		brokertest.Part[*outlook.Forecaster](b).Measure()
 	}
 }
 
@@ -143,11 +145,12 @@ func TestWarningsOfOneBroker(t *testing.T) {
 		t.Fatalf("a new broker has %+v", s)
 	}
 
-	for range 40 {
-		disk.free.Add(-4 << 30)
+	for range 70 {
+		disk.free.Add(-3 << 30)
 		clock.sample(time.Minute, b)
+		brokertest.Must(t, brokertest.Part[*outlook.Forecaster](b).Survey(t.Context()))
 	}
-	c.Get("/").Want(200, "is 36% full", "lasts about 3 hours", "full in about 2 h")
+	c.Get("/").Want(200, "will be full in about 3 hours", "files other than the logs grow by", "full in about 3 h")
 
 	client.FindTxnCoordinator("<tx>")
 	producer := client.InitTxn("<tx>", false)

@@ -92,11 +92,16 @@ func (g *Guard) OtherBytes(dir string, usage vfs.Usage) int64 {
 		return 0
 	}
 	d := g.byDir[filepath.Clean(dir)]
+	return d.sizeOf(d.partitions()).other(usage)
+}
+
+// sizeOf returns what the partitions of d and the passing use take.
+func (d *disk) sizeOf(partitions []*replica.Partition) logSizes {
 	d.mu.Lock()
 	logs := logSizes{passing: d.account.passing()}
 	d.mu.Unlock()
-	for _, p := range d.partitions() {
+	for _, p := range partitions {
 		logs.all += p.Log.Size() + preallocated(p)
 	}
-	return logs.other(usage)
+	return logs
 }

@@ -5,7 +5,6 @@ import (
 
 	"gregor/broker/internal/replication/replica"
 	"gregor/internal/config"
-	"gregor/internal/config/systemtopic"
 )
 
 // Preview is what a retention check would do with a leader's log under other settings.
@@ -18,13 +17,10 @@ type Preview struct {
 // PreviewRetention applies the rules of a check to p, as if its topic had these overrides. It changes nothing, and does
 // not wait for gregor.retention.schedule.
 func (m *Manager) PreviewRetention(ctx context.Context, p *replica.Partition, overrides map[string]string) (Preview, error) {
-	settings := m.policies.settings()
-	own, err := settings.Topic(overrides)
+	conf, err := m.policies.preview(p.Topic, overrides)
 	if err != nil {
 		return Preview{}, err
 	}
-	conf, _ := m.policies.longest(&own, overrides)
-	conf = systemtopic.Protected(settings, p.Topic.Name).Restrict(conf)
 	f, err := p.Log.Forecast(ctx, m.protect(p, conf, Limits(conf)))
 	if err != nil {
 		return Preview{}, err

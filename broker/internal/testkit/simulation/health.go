@@ -95,6 +95,8 @@ func (r *drawnRun) explains(p problem.Problem) bool {
 		return true // these judge the setup
 	case problem.DiskSpace:
 		return r.draw.isTight()
+	case problem.FutureTimestamp:
+		return cause(r.causes.Load())&byClock != 0
 	case problem.RepairedSegment:
 		return cause(r.causes.Load())&byDamage != 0
 	case problem.RecordsSetAside:

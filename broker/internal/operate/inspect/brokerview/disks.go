@@ -4,11 +4,11 @@ import (
 	"cmp"
 	"errors"
 	"fmt"
-	"time"
 
 	"gregor/broker/internal/core/api"
 	"gregor/broker/internal/core/prose"
 	"gregor/broker/internal/storage/diskspace"
+	"gregor/broker/internal/storage/outlook"
 	"gregor/internal/files/ownership"
 	"gregor/internal/problem"
 	"gregor/internal/problem/advice"
@@ -19,7 +19,6 @@ import (
 const (
 	diskNearlyFull = 0.9
 	diskFull       = 0.98
-	diskFullWithin = 24 * time.Hour
 )
 
 func diskProblems(broker int32, dirs []LogDir) (all problem.List) {
@@ -56,14 +55,12 @@ func (d LogDir) problem(broker int32) (problem.Problem, bool) {
 		if d.Stopped.LargestTopics != "" {
 			p.Detail += "; the largest topics there are " + d.Stopped.LargestTopics
 		}
-	case d.FullInMs != nil && *d.FullInMs <= diskFullWithin.Milliseconds():
-		left := time.Duration(*d.FullInMs) * time.Millisecond
-		roughly := prose.Count(int(left.Round(time.Hour).Hours()), "hour")
-		if left < time.Hour {
-			p.Imminent = true
-			roughly = prose.Count(max(int(left.Minutes()), 1), "minute")
-		}
-		p.Detail += ", which lasts about " + roughly + " at the recent rate"
+	case d.Used() < diskNearlyFull && d.alarm() != nil:
+		return d.filling(broker), true
+	case d.alarm() != nil:
+		filling := d.filling(broker)
+		p.Imminent = p.Imminent || filling.Imminent
+		p.Detail += ", which lasts " + outlook.Roughly(d.alarm().FullInMs) + " " + d.alarm().Cause
 	default:
 		return p, d.Used() >= diskNearlyFull
 	}
@@ -72,7 +69,7 @@ func (d LogDir) problem(broker int32) (problem.Problem, bool) {
 
 // fix returns the advice for a disk that still takes records. Its segments still roll, so every step works in time.
 func (d LogDir) fix() string {
-	// A disk that is filling fast may be below the threshold. Less than a hundredth of it would not help there either.
+	// Less than a hundredth of the disk would not help for long.
 	needed := max(int64((d.Used()-diskNearlyFull)*float64(d.TotalBytes)), d.TotalBytes/100)
 	return advice.Disk{Needed: needed, Topics: d.TotalBytes - d.FreeBytes - d.OtherBytes, Other: d.OtherBytes}.Fix()
 }

@@ -80,15 +80,16 @@ func (a *Reporter) Sample(ctx context.Context) error {
 	dirs := slices.DeleteFunc(a.logDirs(self.Request()), func(d LogDir) bool { // measured has these afresh
 		return d.Stopped != nil || slices.ContainsFunc(offline, func(o LogDir) bool { return o.Path == d.Path })
 	})
-	a.sampled.Set(append(diskProblems(a.NodeID, dirs), found...))
+	a.sampled.Set(append(diskProblems(a.NodeID, a.sampleFilling(ctx, dirs)), found...))
 	return errors.Join(groupErr, txnErr)
 }
 
 // measured returns the problems that the console measures afresh for each page, as they were last seen.
 func (a *Reporter) measured(req api.Request) []problem.Problem {
 	stops := diskProblems(a.NodeID, a.stoppedDirs(req))
-	sampled := problem.List(a.sampled.Problems()).Where(func(p problem.Problem) bool {
-		return p.Kind != problem.DiskSpace || len(stops) == 0
+	sampled := slices.Concat(diskProblems(a.NodeID, a.fillingDirs(req)), a.sampled.Problems())
+	sampled = sampled.Where(func(p problem.Problem) bool {
+		return (p.Kind != problem.DiskSpace && p.Kind != problem.DiskFilling) || len(stops) == 0
 	})
 	return slices.Concat(stops, diskProblems(a.NodeID, a.offlineDirs()), sampled)
 }

@@ -3,6 +3,7 @@ package brokerview
 import (
 	"cmp"
 	"context"
+	"sync/atomic"
 	"time"
 
 	"gregor/broker/internal/core/api"
@@ -13,9 +14,11 @@ import (
 	"gregor/broker/internal/replication/replica"
 	"gregor/broker/internal/server/listeners"
 	"gregor/broker/internal/storage/diskspace"
+	"gregor/broker/internal/storage/outlook"
 	"gregor/internal/config"
 	"gregor/internal/problem"
 	"gregor/internal/protocol"
+	"gregor/internal/protocol/diskapi"
 	"gregor/log/logdir"
 )
 
@@ -28,6 +31,7 @@ type Config struct {
 	Catalog   *replica.Catalog
 	Dirs      *logdir.Set
 	Disks     *diskspace.Guard
+	Outlook   *outlook.Forecaster
 	Listeners *listeners.Set
 	// InterBrokerListener is the name of the listener that clients should use only if there is no other.
 	InterBrokerListener string
@@ -42,7 +46,7 @@ type Config struct {
 }
 
 const (
-	askStatus    = relay.Question[struct{}, status]("brokers.status")
+	askStatus    = relay.Question[struct{}, status](diskapi.DescribeBroker)
 	askProblems  = protocol.BrokerProblems
 	askHealth    = protocol.ClusterProblems
 	askFindings  = relay.Question[struct{}, findings]("brokers.findings")
@@ -70,6 +74,8 @@ type Reporter struct {
 	registry *relay.Registry
 	started  time.Time
 	sampled  health.Latest
+	// filling has the disks that Sample found to be filling. What is said of them depends on who asks.
+	filling atomic.Pointer[[]fillingDir]
 }
 
 // status is what only a broker itself knows.
@@ -103,8 +109,10 @@ type LogDir struct {
 	FreeBytes  int64 `json:"free_bytes"`
 	// OtherBytes is what files other than the logs use on the file system. Release 0.7 leaves it 0.
 	OtherBytes int64 `json:"other_bytes"`
-	// FullInMs is set only while the free space falls steadily.
+	// FullInMs is set only if the disk will be full within a week at a rate that has lasted.
 	FullInMs *int64 `json:"full_in_ms,omitempty"`
+	// Outlook is that of the file system. It is nil if that has no size or is slow to read, and before release 0.9.
+	Outlook *diskapi.Outlook `json:"outlook,omitempty"`
 	// Stopped is set while the disk is above gregor.disk.write.stop.percent.
 	Stopped *WriteStop `json:"write_stop,omitempty"`
 }
@@ -126,7 +134,7 @@ func (d LogDir) Used() float64 {
 	return 1 - float64(d.FreeBytes)/float64(d.TotalBytes)
 }
 
-func (a *Reporter) status(_ context.Context, req api.Request, _ struct{}) (status, error) {
+func (a *Reporter) status(ctx context.Context, req api.Request, _ struct{}) (status, error) {
 	if err := req.Check(api.Describe, api.Cluster()); err != nil {
 		return status{}, err
 	}
@@ -139,6 +147,7 @@ func (a *Reporter) status(_ context.Context, req api.Request, _ struct{}) (statu
 	}
 	if !s.Problems.Has(problem.DiskStalled) { // the locks of logs may then be held
 		s.LogDirs = a.logDirs(req)
+		a.addOutlooks(ctx, req, s.LogDirs)
 	}
 	if a.History != nil {
 		s.Traffic = new(s.Sample.Rates)
@@ -160,9 +169,6 @@ func (a *Reporter) logDirs(req api.Request) []LogDir {
 			}
 		}
 		d.OtherBytes = a.Disks.OtherBytes(st.Path, st.Usage)
-		if left, ok := a.History.FullIn(st.Path); ok {
-			d.FullInMs = new(left.Milliseconds())
-		}
 		if stop := a.Disks.Stopped(st.Path); stop != nil {
 			d.Stopped = newWriteStop(stop, req)
 			d.FreeBytes = stop.Free // without the room that a copy has borrowed

@@ -8,6 +8,7 @@ import (
 
 	"gregor/broker/internal/operate/inspect/history"
 	"gregor/internal/problem"
+	"gregor/internal/protocol/diskapi"
 )
 
 func running(id int32, s status) Broker {
@@ -23,13 +24,18 @@ func TestDiskWarnings(t *testing.T) {
 		text     string
 	}{
 		{free: 500},
-		{free: 500, fullIn: in(9 * 24 * time.Hour)},
-		{free: 500, fullIn: in(5 * time.Hour), severity: Attention, text: "lasts about 5 hours"},
-		{free: 500, fullIn: in(20 * time.Second), severity: Critical, text: "lasts about 1 minute "},
+		{free: 500, fullIn: in(5 * 24 * time.Hour), severity: Note, text: "will be full in about 5 days"},
+		{free: 75, fullIn: in(5 * 24 * time.Hour), severity: Attention, text: "75 B left, which lasts about 5 days"},
+		{free: 500, fullIn: in(5 * time.Hour), severity: Attention, text: "will be full in about 5 hours"},
+		{free: 500, fullIn: in(20 * time.Second), severity: Critical, text: "will be full in about 1 minute."},
 		{free: 75, severity: Attention, text: "is 92% full. It has 75 B left."},
 		{free: 0, severity: Critical, text: "is 100% full."},
 	} {
-		p, ok := LogDir{Path: "data", TotalBytes: 1000, FreeBytes: c.free, FullInMs: c.fullIn}.problem(1)
+		d := LogDir{Path: "data", TotalBytes: 1000, FreeBytes: c.free}
+		if c.fullIn != nil {
+			d.setOutlook(diskapi.Outlook{Dirs: []string{"data"}, Alarm: &diskapi.Alarm{FullInMs: *c.fullIn}})
+		}
+		p, ok := d.problem(1)
 		w := warningOf(p)
 		if ok != (c.severity != "") || ok && (w.Severity != c.severity || !strings.Contains(w.Problem+" "+w.Reason, c.text)) {
 			t.Errorf("%+v: got %t, %+v", c, ok, w)

@@ -16,6 +16,7 @@ import (
 	"gregor/internal/admin/consequence"
 	"gregor/internal/config"
 	"gregor/internal/protocol"
+	"gregor/internal/protocol/diskapi"
 )
 
 // Resource is something that has settings.
@@ -163,7 +164,8 @@ func (r Resource) Change(ctx context.Context, c relay.Caller, changes map[string
 }
 
 // Consequences returns a sentence for each dangerous one among changes, which are as for [Resource.Change]. If they
-// lower a retention, it also says what that deletes, and trim reports whether a trim would delete more.
+// lower a retention, it also says what that deletes, and trim reports whether a trim would delete more. If they
+// raise one, it says what becomes of the disks.
 func (r Resource) Consequences(
 	ctx context.Context, c relay.Caller, all Settings, changes map[string]*string,
 ) (sentences []string, trim bool) {
@@ -186,6 +188,10 @@ func (r Resource) Consequences(
 		if effect, err := relay.Ask(ctx, c, c.Cluster().Self, protocol.PreviewRetention, change); err == nil {
 			found, trim = append(found, admin.RetentionConsequences(effect)...), effect.Older > 0
 		}
+	}
+	if change, ok := admin.ChangedRetention(r.kind, r.name, changes); ok {
+		clauses, _ := relay.Ask(ctx, c, c.Cluster().Self, diskapi.PreviewGrowth, change)
+		found = append(found, admin.GrowthConsequences(clauses)...)
 	}
 	for _, one := range found {
 		sentences = append(sentences, one.Sentence())

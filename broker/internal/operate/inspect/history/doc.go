@@ -8,12 +8,12 @@
 // what led to it. So are the 32 busiest topics and the 32 groups with the most lag, and of each kind also the 32 that
 // were last asked for.
 //
-// A series takes 15.4 KB. There are 7 for the totals, one for each log directory, 3 for each followed topic and one
-// for each followed group: 125 KB on an idle broker, 2.1 MB while nobody asks, and at most 4.1 MB. Every topic that has
+// A series takes 15.4 KB. There are 7 for the totals, 3 for each followed topic and one
+// for each followed group: 110 KB on an idle broker, 2.1 MB while nobody asks, and at most 4.1 MB. Every topic that has
 // had traffic takes another 110 bytes for its current rates.
 //
 // Locks: Recorder.sampling lets one sample run at a time. Recorder.mu, a leaf, guards what has been recorded; it is not
-// held while disks or groups are read.
+// held while groups are read.
 //
 // Goroutines: one between [Recorder.Start] and [Recorder.Stop].
 package history

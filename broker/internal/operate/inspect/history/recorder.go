@@ -7,7 +7,6 @@ import (
 
 	"gregor/broker/internal/replication/replica"
 	"gregor/log/commit"
-	"gregor/log/vfs"
 )
 
 // lagTimeout bounds the wait for other brokers in one sample.
@@ -28,9 +27,6 @@ type Config struct {
 	// LogBytes returns the size of their replicas on this broker.
 	LogBytes func([]*replica.Topic) int64
 	Syncs    func() commit.Stats
-	// LogDirs are measured with Usage.
-	LogDirs []string
-	Usage   func(dir string) (vfs.Usage, error)
 	// Lags measures all groups that this broker coordinates. Calls do not overlap.
 	Lags func(context.Context) []Lag
 	Now  func() time.Time
@@ -48,7 +44,6 @@ type Recorder struct {
 	mu      sync.Mutex // guards the following
 	current Current
 	totals  totalTracks
-	free    map[string]*track // bytes, by log directory
 	traffic map[*replica.Topic]topicTraffic
 	topics  followed[*replica.Topic, trafficTracks]
 	groups  followed[string, groupTrack]
@@ -77,7 +72,7 @@ type Current struct {
 
 // New returns a recorder that has not started.
 func New(c Config) *Recorder {
-	return &Recorder{config: c, free: make(map[string]*track), traffic: make(map[*replica.Topic]topicTraffic)}
+	return &Recorder{config: c, traffic: make(map[*replica.Topic]topicTraffic)}
 }
 
 // Start begins to take samples.
@@ -98,7 +93,6 @@ func (r *Recorder) run(ctx context.Context) {
 	// The first sample leaves the groups out. They are still being loaded, and would show as a lag of 0.
 	r.sampling.Lock()
 	r.sampleCounters(r.config.Now())
-	r.sampleDisks(r.config.Now())
 	r.sampling.Unlock()
 	for {
 		now := r.config.Now()
@@ -117,7 +111,6 @@ func (r *Recorder) Sample(ctx context.Context) {
 	defer r.sampling.Unlock()
 	now := r.config.Now()
 	r.sampleCounters(now)
-	r.sampleDisks(now)
 	r.sampleGroups(ctx, now)
 }
 
@@ -145,21 +138,6 @@ func (r *Recorder) sampleCounters(now time.Time) {
 		r.recordTopics(now)
 	}
 	r.previous, r.syncs = now, syncs
-}
-
-func (r *Recorder) sampleDisks(now time.Time) {
-	for _, dir := range r.config.LogDirs {
-		usage, err := r.config.Usage(dir)
-		if err != nil {
-			continue
-		}
-		r.mu.Lock()
-		if r.free[dir] == nil {
-			r.free[dir] = new(track)
-		}
-		r.free[dir].put(now, float64(usage.Free))
-		r.mu.Unlock()
-	}
 }
 
 func (r *Recorder) sampleGroups(ctx context.Context, now time.Time) {

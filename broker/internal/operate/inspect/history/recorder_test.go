@@ -10,7 +10,6 @@ import (
 
 	"gregor/broker/internal/replication/replica"
 	"gregor/log/commit"
-	"gregor/log/vfs"
 )
 
 // fakeBroker is what a Recorder reads.
@@ -26,8 +25,6 @@ func (f *fakeBroker) recorder(now func() time.Time) *Recorder {
 		Topics:   func() []*replica.Topic { return f.topics },
 		LogBytes: func([]*replica.Topic) int64 { return 0 },
 		Syncs:    func() commit.Stats { return f.syncs },
-		LogDirs:  []string{"data"},
-		Usage:    func(string) (vfs.Usage, error) { return vfs.Usage{Total: 100, Free: 50}, nil },
 		Lags: func(context.Context) []Lag {
 			f.measured++
 			return f.lags

@@ -104,29 +104,3 @@ func TestSeriesAsJSON(t *testing.T) {
 		t.Errorf("the empty series is %s", text)
 	}
 }
-
-func TestForecast(t *testing.T) {
-	const terabyte, gigabyte = 1e12, 1e9
-	for name, c := range map[string]struct {
-		minutes int
-		free    func(minute float64) float64
-		want    time.Duration // 0 for no forecast
-	}{
-		"steady":    {101, func(m float64) float64 { return terabyte - m*gigabyte }, 900 * time.Minute},
-		"too short": {20, func(m float64) float64 { return terabyte - m*10*gigabyte }, 0},
-		"idle":      {600, func(float64) float64 { return terabyte }, 0},
-		"emptying":  {600, func(m float64) float64 { return terabyte + m*gigabyte }, 0},
-		"too far":   {60, func(m float64) float64 { return terabyte - m*1e6 }, 0},
-		"retention": {600, func(m float64) float64 { return terabyte - math.Mod(m, 20)*gigabyte }, 0},
-		"stopped":   {600, func(m float64) float64 { return terabyte - min(m, 480)*gigabyte }, 0},
-		"new flood": {601, func(m float64) float64 { return terabyte - max(m-520, 0)*10*gigabyte }, 20 * time.Minute},
-	} {
-		free := Series{epoch(), time.Minute, make([]float64, c.minutes)}
-		for i := range free.Values {
-			free.Values[i] = c.free(float64(i))
-		}
-		if got, ok := timeToZero(free); ok != (c.want != 0) || got.Round(time.Second) != c.want {
-			t.Errorf("%s: full in %v (%t), want %v", name, got, ok, c.want)
-		}
-	}
-}

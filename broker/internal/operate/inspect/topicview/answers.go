@@ -16,9 +16,11 @@ import (
 	"gregor/broker/internal/replication/replica"
 	"gregor/broker/internal/storage/archive/archiver"
 	"gregor/broker/internal/storage/maintenance"
+	"gregor/broker/internal/storage/outlook"
 	"gregor/broker/internal/tiered/remotelog"
 	"gregor/internal/config"
 	"gregor/internal/protocol"
+	"gregor/internal/protocol/diskapi"
 )
 
 // Config is what the answers are made from. Only History may be nil.
@@ -27,6 +29,7 @@ type Config struct {
 	Cluster     *cluster.Cache
 	Settings    func() *config.Server
 	Maintenance *maintenance.Manager
+	Outlook     *outlook.Forecaster
 	Archiver    *archiver.Archiver
 	Tiered      *remotelog.Reporter
 	Delivery    *delivery.Engine
@@ -53,6 +56,11 @@ func Register(registry *relay.Registry, c Config) {
 	relay.AnswerWaiting(registry, protocol.PreviewRetention,
 		func(ctx context.Context, req api.Request, change protocol.RetentionChange) (protocol.RetentionEffect, error) {
 			return PreviewRetention(ctx, registry.Caller(req), change)
+		})
+	relay.Answer(registry, sharesQuestion, l.shares)
+	relay.AnswerWaiting(registry, diskapi.PreviewGrowth,
+		func(ctx context.Context, req api.Request, change protocol.RetentionChange) ([]string, error) {
+			return PreviewGrowth(ctx, registry.Caller(req), change)
 		})
 	relay.AnswerWaiting(registry, tieringQuestion,
 		func(ctx context.Context, req api.Request, q protocol.Subject) (*Tiering, error) {

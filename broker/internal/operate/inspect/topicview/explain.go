@@ -54,13 +54,14 @@ func Explain(ctx context.Context, c relay.Caller, q protocol.Subject) (protocol.
 		replicas = append(replicas, p.Replicas...)
 	}
 	var held txnview.Report
-	var lost, writers []string
+	var lost, growth, writers []string
 	var mirror, refused []advice.Text
 	e, scope := protocol.TopicExplanation{Topic: q.Name}, txnview.Scope{Topics: []string{q.Name}, Partition: q.Partition}
 	if err := relay.Together(
 		func() error { return addPlans(ctx, &e, c, partitions) },
 		func() (err error) { held, err = txnview.Holding(ctx, c, scope); return err },
 		func() (err error) { writers, err = clientview.Writers(ctx, c, q.Name, replicas); return err },
+		func() error { growth = explainGrowth(ctx, c, q.Name); return nil },
 		func() error { mirror = mirrorview.Explain(ctx, c, q.Name); return nil },
 		func() error {
 			lost = lossview.Explain(ctx, c, lossview.Scope{Topics: []string{q.Name}, Partition: q.Partition})
@@ -76,7 +77,7 @@ func Explain(ctx context.Context, c relay.Caller, q protocol.Subject) (protocol.
 	e.Transactions = held.Transactions
 	e.Silent = relay.JoinUnreachable(e.Silent, held.Silent)
 	summarize(&e, held)
-	e.Summary = slices.Concat(e.Advice.AddAll(mirror), lost, e.Advice.AddAll(refused), e.Summary, writers)
+	e.Summary = slices.Concat(e.Advice.AddAll(mirror), lost, e.Advice.AddAll(refused), e.Summary, growth, writers)
 	return e, nil
 }
 

@@ -13,9 +13,11 @@ import (
 	"gregor/internal/admin/consequence"
 	"gregor/internal/admin/declared"
 	"gregor/internal/protocol"
+	"gregor/internal/protocol/diskapi"
 )
 
-// judgeRetention says what each lower retention in a plan deletes. It says nothing if the broker cannot be asked.
+// judgeRetention says what each lower retention in a plan deletes, and what each longer one does to the disks. It says
+// nothing if the broker cannot be asked.
 func (s *session) judgeRetention(ctx context.Context, plan []declared.Change) (found []consequence.Consequence) {
 	values, harmful := map[string]map[string]*string{}, map[string][]consequence.Consequence{}
 	for _, c := range plan {
@@ -32,12 +34,16 @@ func (s *session) judgeRetention(ctx context.Context, plan []declared.Change) (f
 	}
 	ctx, cancel := s.BestEffort(ctx)
 	defer cancel()
-	for _, topic := range slices.Sorted(maps.Keys(harmful)) {
+	for _, topic := range slices.Sorted(maps.Keys(values)) {
 		var effect protocol.RetentionEffect
 		if change, ok := changes.LoweredRetention(kmsg.ConfigResourceTypeTopic, topic, values[topic], harmful[topic]); ok {
 			_, _ = question.Ask(ctx, s.Session, protocol.PreviewRetention, change, &effect) // not every broker has it
 		}
-		for _, c := range changes.RetentionConsequences(effect) {
+		var growth []string
+		if change, ok := changes.ChangedRetention(kmsg.ConfigResourceTypeTopic, topic, values[topic]); ok {
+			_, _ = question.Ask(ctx, s.Session, diskapi.PreviewGrowth, change, &growth)
+		}
+		for _, c := range append(changes.RetentionConsequences(effect), changes.GrowthConsequences(growth)...) {
 			c.Text = fmt.Sprintf("topic %q: %s", topic, c.Text)
 			found = append(found, c)
 		}

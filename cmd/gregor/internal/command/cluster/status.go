@@ -17,6 +17,7 @@ import (
 	changes "gregor/internal/admin"
 	"gregor/internal/problem"
 	"gregor/internal/problem/advice"
+	"gregor/internal/protocol/diskapi"
 	"gregor/internal/protocol/placement"
 )
 
@@ -55,7 +56,9 @@ type status struct {
 
 type brokerStatus struct {
 	topology.Broker
-	Bytes *inventory.Size `json:"bytes"`
+	Bytes   *inventory.Size  `json:"bytes"`
+	Release *string          `json:"release"`
+	LogDirs []diskapi.LogDir `json:"log_dirs"`
 }
 
 type moveStatus struct {
@@ -69,7 +72,7 @@ func statusCommand(s *admin.Session) *cobra.Command {
 		Use:        "status",
 		Aliases:    []string{"describe"},
 		SuggestFor: []string{"show", "list", "info", "health"},
-		Short:      "Show brokers, the quorum, replication problems and moves in progress",
+		Short:      "Show brokers, disks, the quorum, replication problems and moves in progress",
 		Long: `Ends with a verdict, and exits with 0 only for the first two of these:
 
   healthy      every broker and voter is up and every replica is in sync
@@ -80,7 +83,10 @@ func statusCommand(s *admin.Session) *cobra.Command {
   unavailable  a partition has no running leader or too few replicas for
                acks=all, or the quorum has no leader
 
-Replicas that a move is still adding do not count as missing.`,
+Replicas that a move is still adding do not count as missing.
+
+The outlook of a disk says where it will level off if the topics keep their
+rates and retention, or when it will be full and which topics fill it.`,
 		Example: `  gregor cluster status
   gregor cluster status --format json | jq -r .verdict`,
 		Args:              usage.Args,
@@ -107,10 +113,12 @@ func readStatus(ctx context.Context, s *admin.Session) (*status, error) {
 	}
 	ctx = context.WithoutCancel(ctx) // each of the following has a limit of its own
 	var (
-		requests sync.WaitGroup
-		reported []problem.Problem
+		requests  sync.WaitGroup
+		reported  []problem.Problem
+		described []diskapi.Broker
 	)
 	requests.Go(func() { reported = askProblems(ctx, s, c) })
+	requests.Go(func() { described = describeBrokers(ctx, s, c) })
 	settings := bestEffort(ctx, s, changes.MinISRKey+" is", func(ctx context.Context) (map[string]changes.Replication, error) {
 		return c.Settings(ctx, s)
 	})
@@ -137,6 +145,7 @@ func readStatus(ctx context.Context, s *admin.Session) (*status, error) {
 		auto = readAutomatic(ctx, s, c.Controller)
 	}
 	st := assess(c, quorum, moves, settings, sizes)
+	st.addDescriptions(described)
 	st.addAutomatic(auto)
 	st.judge(reported)
 	return st, nil
@@ -168,7 +177,7 @@ func assess(
 		st.Controller = &c.Controller
 	}
 	for _, b := range c.Brokers {
-		st.Brokers = append(st.Brokers, brokerStatus{b, totalSize(sizes[b.ID])})
+		st.Brokers = append(st.Brokers, brokerStatus{Broker: b, Bytes: totalSize(sizes[b.ID])})
 	}
 	before := map[placement.ID]int{} // the replication factor of the partitions that are moving
 	for _, m := range moves {
@@ -214,10 +223,11 @@ func (st *status) show(p *terminal.Page) {
 	p.Row("CLUSTER", "CONTROLLER", "PARTITIONS", "UNDER-REPLICATED", "UNDER-MIN-ISR", "OFFLINE")
 	p.Row(st.ClusterID, st.Controller, st.Partitions, len(st.UnderReplicated), len(st.UnderMinISR), len(st.Offline))
 	p.Linef("")
-	p.Row("BROKER", "ADDRESS", "RACK", "STATE", "LEADERS", "REPLICAS", "SIZE")
+	p.Row("BROKER", "ADDRESS", "RACK", "STATE", "LEADERS", "REPLICAS", "SIZE", "RELEASE")
 	for _, b := range st.Brokers {
-		p.Row(b.ID, b.Address, b.Rack, b.State, b.Leaders, b.Replicas, b.Bytes)
+		p.Row(b.ID, b.Address, b.Rack, b.State, b.Leaders, b.Replicas, b.Bytes, b.Release)
 	}
+	st.showDisks(p)
 	if st.Quorum != nil && len(st.Quorum.Members) > 0 {
 		p.Linef("")
 		showQuorum(p, st.Quorum)

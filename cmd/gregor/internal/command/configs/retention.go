@@ -13,6 +13,7 @@ import (
 	"gregor/internal/problem"
 	"gregor/internal/problem/advice"
 	"gregor/internal/protocol"
+	"gregor/internal/protocol/diskapi"
 )
 
 // newLimits returns the retention limits among values as KEY=VALUE, or "" if there are none.
@@ -69,6 +70,24 @@ func (r Resource) judgeRetention(
 		return found
 	}
 	return append(found, consequence.Consequence{Text: text})
+}
+
+// judgeGrowth says what a longer retention does to the disks. It says nothing if the broker cannot be asked.
+func (r Resource) judgeGrowth(ctx context.Context, s *admin.Session, values map[string]*string) []consequence.Consequence {
+	change, ok := changes.ChangedRetention(r.kind, r.name, values)
+	if !ok {
+		return nil
+	}
+	ctx, cancel := s.BestEffort(ctx)
+	defer cancel()
+	client, err := s.Connection.Client(ctx, question.ClientOptions()...)
+	if err != nil {
+		return nil
+	}
+	defer client.Close()
+	var clauses []string
+	_, _ = question.Ask(ctx, &admin.Session{Client: client}, diskapi.PreviewGrowth, change, &clauses)
+	return changes.GrowthConsequences(clauses)
 }
 
 // fullDisk returns the problem of a disk in the cluster that rejects producers.

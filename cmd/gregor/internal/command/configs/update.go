@@ -109,6 +109,7 @@ func (r Resource) Prepare(ctx context.Context, s *admin.Session, values map[stri
 	if len(update.Consequences) > 0 {
 		update.Consequences = append(update.Consequences, r.judgeRetention(ctx, s, settings, values, update.Consequences)...)
 	}
+	update.Consequences = append(update.Consequences, r.judgeGrowth(ctx, s, values)...)
 	return update, nil
 }
 
