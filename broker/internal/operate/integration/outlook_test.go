@@ -64,7 +64,7 @@ func needVirtualTime(t *testing.T) {
 func TestDiskDoesWhatWasForecast(t *testing.T) {
 	needVirtualTime(t)
 	brokertest.Run(t, func(t testing.TB) {
-		const capacity, batch, every = 16 << 20, 40_000, 5 * time.Second
+		const capacity, batch, every = 20 << 20, 20_000, 5 * time.Second
 		b := brokertest.Start(t, t.TempDir(), "gregor.disk.capacity.bytes", fmt.Sprint(capacity),
 			"gregor.commit.log.bytes", "0", "log.retention.check.interval.ms", "30000", "log.segment.delete.delay.ms", "0")
 		c := b.Dial()
@@ -99,9 +99,9 @@ func TestDiskDoesWhatWasForecast(t *testing.T) {
 		if summary := strings.Join(explanation.Summary, " "); !strings.Contains(summary, o.Text) {
 			t.Errorf("the explanation %q lacks %q", summary, o.Text)
 		}
-		write(2 * time.Minute)
-		if p, _ := problemOfKind(c, problem.DiskSpace); !strings.Contains(p.Detail, "orders grows by 7.8 KiB/s") {
-			t.Errorf("health has %q", p)
+		write(46 * time.Minute)
+		if p, _ := problemOfKind(c, problem.DiskSpace); !strings.Contains(p.Detail, "orders grows by 3.9 KiB/s") {
+			t.Errorf("after an hour, health has %q", p)
 		}
 		forecast := time.Duration(*o.FullInMs) * time.Millisecond
 		for writeAt(c, "orders", batch, time.Now()) == 0 && time.Since(began) < 2*forecast {

@@ -92,14 +92,10 @@ func (h *history) bytesAt(at float64) float64 {
 	return before.bytes + (after.bytes-before.bytes)*(at-before.at)/(after.at-before.at)
 }
 
-// thirds returns the rate in each third of the last seconds.
-func (h *history) thirds(seconds float64) (rates [3]float64) {
-	third := seconds / 3
-	for i := range rates {
-		end := h.latest.at - float64(i)*third
-		rates[i] = (h.bytesAt(end) - h.bytesAt(end-third)) / third
-	}
-	return rates
+// rateIn returns the rate in one of the parts of a length that end now. The latest is part 0.
+func (h *history) rateIn(part int, length float64) float64 {
+	end := h.latest.at - float64(part)*length
+	return (h.bytesAt(end) - h.bytesAt(end-length)) / length
 }
 
 // quiet returns the time since the last growth.

@@ -183,10 +183,11 @@ func TestAlarmNeedsARateThatHasLasted(t *testing.T) {
 		"import into a new topic":   {rate: between(0, 45*minute, 10*mib, 0), age: week, total: 72 * gib},
 		"import into a busy topic":  {rate: between(5*hour, 5.5*hour, 15*mib, 10<<10), age: week, total: 72 * gib},
 		"import, and then a stream": {rate: between(0, 30*minute, 15*mib, 10<<10), age: week, total: 72 * gib},
-		"flood": {rate: between(day, week, 20*mib, 10<<10), age: week, total: 72 * gib,
-			first: day + 10*minute, last: day + 16*minute},
-		"job of every night": {rate: nightly, age: -1, total: 300 * gib, first: day, last: 3.1 * day},
-		"busy days that fit": {rate: daytime, age: 2 * day, total: 250 * gib},
+		"flood": {rate: between(day, week, 5*mib, 10<<10), age: week, total: 72 * gib,
+			first: day + 40*minute, last: day + 61*minute},
+		"import within the first hour": {rate: between(20*minute, 50*minute, 15*mib, 10<<10), age: week, total: 72 * gib},
+		"job of every night":           {rate: nightly, age: -1, total: 300 * gib, first: day, last: 3.1 * day},
+		"busy days that fit":           {rate: daytime, age: 2 * day, total: 250 * gib},
 	} {
 		m := &machine{total: c.total, topics: []*simulated{{bounds: boundsOf(c.age, -1, gib), rate: c.rate}}}
 		var raised float64

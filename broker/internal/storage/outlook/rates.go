@@ -34,7 +34,16 @@ func (w writes) isNew() bool {
 	return slices.ContainsFunc(w, (*history).isActive) && w.span() < shortestWindow
 }
 
-// sustained returns the lowest rate among the thirds of a window, which a single burst therefore does not raise. The
+// partsOf returns into how many parts a window is divided. A burst has to be longer than all but two of them to reach
+// each. Few parts suit a short window, which has few measurements, and one of several days, in which each should be a day.
+func partsOf(window float64) int {
+	if window < 30*minute || window > day {
+		return 3
+	}
+	return 6
+}
+
+// sustained returns the lowest rate among the parts of a window, which a single burst therefore does not raise. The
 // window ends where the writing began. Replicas count only if that leaves them at least the given time.
 func (w writes) sustained(window, least float64) pace {
 	p := pace{window: min(window, w.span())}
@@ -42,19 +51,20 @@ func (w writes) sustained(window, least float64) pace {
 		return pace{}
 	}
 	p.shares = make([]float64, len(w))
-	var sums [3]float64
+	sums := make([]float64, partsOf(p.window))
 	var all float64
 	for i, h := range w {
 		if h.latest.at < least {
 			continue
 		}
-		for third, rate := range h.thirds(min(p.window, h.latest.at)) {
-			sums[third] += rate
+		for part := range sums {
+			rate := h.rateIn(part, min(p.window, h.latest.at)/float64(len(sums)))
+			sums[part] += rate
 			p.shares[i] += rate
 			all += rate
 		}
 	}
-	p.rate = slices.Min(sums[:])
+	p.rate = slices.Min(sums)
 	if p.rate <= 0 {
 		return pace{}
 	}
@@ -104,13 +114,9 @@ type alarmRule struct {
 
 // alarmRules returns the most urgent rule first.
 func alarmRules() []alarmRule {
-	lasted := func(window float64) gauge {
-		of := func(w writes) pace { return w.sustained(window, window) }
-		return gauge{topics: of, others: of}
-	}
+	lastHour := func(w writes) pace { return w.sustained(hour, hour) }
 	return []alarmRule{
-		{within: hour, gauge: lasted(15 * minute)},
-		{within: day, gauge: lasted(hour)},
+		{within: day, gauge: gauge{topics: lastHour, others: lastHour}},
 		{within: week, gauge: gauge{
 			topics: func(w writes) pace { return w.longTerm(hour) },
 			others: func(w writes) pace { return w.longTerm(day) },

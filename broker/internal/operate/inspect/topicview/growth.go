@@ -96,6 +96,9 @@ func PreviewGrowth(ctx context.Context, c relay.Caller, change protocol.Retentio
 		clauses = append(clauses, "this leaves out "+prose.Count(rest, "disk")+" that will last at least as long")
 	}
 	for _, s := range silent {
+		if s.Unsupported {
+			s.Reason = "it runs Apache Kafka or an older gregor"
+		}
 		clauses = append(clauses, fmt.Sprintf("the forecast leaves out broker %d: %s", s.Broker, s.Reason))
 	}
 	return clauses, nil
@@ -122,12 +125,12 @@ func describeGrowth(change protocol.RetentionChange, shares []diskShare) string 
 			*level += *own
 		}
 	}
-	subject, end := "the topic is", "will level off at"
+	subject, end := "the topic is", "needs up to"
 	switch {
 	case change.Topic == "":
-		subject, end = "the topics that inherit this are", "would level off at"
+		subject, end = "the topics that inherit this are", "would need up to"
 	case len(change.Values) > 0:
-		end = "would level off at"
+		end = "would need up to"
 	}
 	text := subject + " written at " + outlook.Rate(rate)
 	if len(shares) > 1 {
