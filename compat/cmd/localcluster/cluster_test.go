@@ -113,7 +113,7 @@ func TestMakeCluster(t *testing.T) {
 	prints("has 2 replicas", "replicas 2")
 	prints("No replicas are left on broker 3", "cluster drain 3 --throttle 10MB")
 	prints("The cluster is balanced", "cluster balance")
-	awaitMatch(t, `(up 2 4 \S+ \d \S+ - ){2}up 2 4 .*The cluster is up, but the loss of one node would stop`, status)
+	awaitMatch(t, `(up 2 4 \S+ \S+ \d \S+ - ){2}up 2 4 .*The cluster is up, but the loss of one node would stop`, status)
 	awaitMatch(t, `^\[stop writes to 6\]$`, func() string { // all brokers agree, also those that gave up replicas
 		return fmt.Sprint(regexp.MustCompile(`stop writes to \d+`).FindAllString(status(), -1))
 	})

@@ -68,6 +68,7 @@ func TestDiskDoesWhatWasForecast(t *testing.T) {
 		b := brokertest.Start(t, t.TempDir(), "gregor.disk.capacity.bytes", fmt.Sprint(capacity),
 			"gregor.commit.log.bytes", "0", "log.retention.check.interval.ms", "30000", "log.segment.delete.delay.ms", "0")
 		c := b.Dial()
+		brokertest.Must(t, c.Conn.SetDeadline(time.Now().Add(3*time.Hour)))
 		c.CreateTopic("orders", 1, "retention.ms", "300000", "segment.bytes", "1048576")
 		write := func(d time.Duration) (peak int64) {
 			for range d / every {
@@ -118,7 +119,7 @@ func TestCatchingUpIsNoGrowth(t *testing.T) {
 	brokertest.Run(t, func(t testing.TB) {
 		c := brokertest.StartCluster(t, 3, "follower.replication.throttled.rate", "20000",
 			"replica.fetch.max.bytes", "20000")
-		c.CreateTopic("orders", []int32{0, 1}, "follower.replication.throttled.replicas", "*")
+		c.CreateTopic("orders", []int32{0, 1}, "follower.replication.throttled.replicas", "*", "min.insync.replicas", "1")
 		c.Brokers[1].Stop()
 		client := c.WaitForISR("orders", 0, 0).Dial()
 		for range 200 {
@@ -177,24 +178,26 @@ func TestFutureTimestampStopsRetention(t *testing.T) {
 	brokertest.Run(t, func(t testing.TB) {
 		b := brokertest.Start(t, t.TempDir())
 		c := b.Dial()
-		c.CreateTopic("orders", 1, "retention.ms", "86400000", "message.timestamp.after.max.ms", "999999999999")
+		for _, topic := range []string{"near", "orders"} {
+			c.CreateTopic(topic, 1, "retention.ms", "86400000", "message.timestamp.after.max.ms", "999999999999")
+		}
 		survey := func() (problem.Problem, bool) {
 			brokertest.Must(t, brokertest.Part[*outlook.Forecaster](b).Survey(t.Context()))
 			return problemOfKind(c, problem.FutureTimestamp)
 		}
-		kafkatest.WantCode(t, "produce", writeAt(c, "orders", 1, time.Now().Add(5*time.Hour)), nil)
+		kafkatest.WantCode(t, "produce", writeAt(c, "near", 1, time.Now().Add(5*time.Hour)), nil)
 		if p, ok := survey(); ok {
 			t.Errorf("a timestamp that delays retention a little has %s", p)
 		}
 		kafkatest.WantCode(t, "produce", writeAt(c, "orders", 1, time.Now().AddDate(20, 1, 0)), nil)
 		p, _ := survey()
-		if p.Command != "gregor topic trim orders --partitions 0 --before 2" || !strings.Contains(p.Cause, "20 years") {
+		if p.Command != "gregor topic trim orders --partitions 0 --before 1" || !strings.Contains(p.Cause, "20 years") {
 			t.Fatalf("health has %q", p)
 		}
 
 		// The segment has grown by the time that the advice is followed.
 		kafkatest.WantCode(t, "produce", writeAt(c, "orders", 1, time.Now()), nil)
-		trimmed := kafkatest.Do[*kmsg.DeleteRecordsResponse](c, 1, kafkatest.DeleteRecordsRequest("orders", 0, 2))
+		trimmed := kafkatest.Do[*kmsg.DeleteRecordsResponse](c, 1, kafkatest.DeleteRecordsRequest("orders", 0, 1))
 		kafkatest.WantCode(t, "trim", trimmed.Topics[0].Partitions[0].ErrorCode, nil)
 		if p, ok := survey(); ok {
 			t.Errorf("after the trim, health has %s", p)
@@ -202,7 +205,7 @@ func TestFutureTimestampStopsRetention(t *testing.T) {
 		if virtualtime.Available { // the rest of the segment is written again within five minutes
 			kafkatest.WantCode(t, "config", c.SetTopicConfig("orders", "retention.ms", "1000"), nil)
 			time.Sleep(11 * time.Minute)
-			if start := b.Partition("orders", 0).Log.StartOffset(); start != 3 {
+			if start := b.Partition("orders", 0).Log.StartOffset(); start != 2 {
 				t.Errorf("retention has not resumed: the log starts at %d", start)
 			}
 		}

@@ -125,13 +125,22 @@ func (d *disk) projectWith(g gauge, pressed bool) (p projection) {
 	for _, t := range d.topics {
 		add(t.project(g.topics(t.writes), pressed))
 	}
-	others := g.others(writes{d.others})
+	others := d.othersPace(g)
 	add(flow{pace: others, curve: curve{{rate: others.rate}}, endless: others.rate})
 
 	p.fullIn = sum.reaches(d.room(), endless)
 	p.level = max(float64(d.Total-d.Free)+sum.final(), 0)
 	slices.SortStableFunc(p.flows, func(a, b flow) int { return cmp.Compare(p.weight(b), p.weight(a)) })
 	return p
+}
+
+// othersPace returns how fast the other files grow, if that alone would fill the disk within some weeks. Slower growth
+// is usually that of indexes and of programs' logs, which ends by itself.
+func (d *disk) othersPace(g gauge) pace {
+	if p := g.others(writes{d.others}); p.rate*4*week >= d.room() {
+		return p
+	}
+	return pace{}
 }
 
 // weight returns how much a flow has to do with the outcome.
@@ -147,7 +156,7 @@ func (d *disk) room() float64 { return float64(d.Free - d.StopAt) }
 
 // totalRate returns how fast the disk would fill if nothing were deleted. It needs no logs.
 func (d *disk) totalRate(g gauge) float64 {
-	rate := g.others(writes{d.others}).rate
+	rate := d.othersPace(g).rate
 	for _, t := range d.topics {
 		rate += g.topics(t.writes).rate
 	}

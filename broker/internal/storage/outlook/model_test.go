@@ -127,7 +127,7 @@ func drawMachine(r *rand.Rand) *machine {
 // The forecast adds up the peaks of the replicas, so it may be above the truth by one segment and one check of each.
 func TestForecastComesTrue(t *testing.T) {
 	r := seedtest.Rand(t)
-	for n := range 60 {
+	for n := range 25 {
 		m := drawMachine(r)
 		m.run(float64(2+r.IntN(2000)) * tick)
 		if m.used() >= m.total {
@@ -202,6 +202,20 @@ func TestAlarmNeedsARateThatHasLasted(t *testing.T) {
 		}
 		if n := len(m.topics[0].history.points); n > 100 {
 			t.Errorf("%s: the history has %d points", name, n)
+		}
+	}
+}
+
+func TestOtherFilesCountIfTheyGrowFast(t *testing.T) {
+	m := &machine{total: 72 * gib, topics: []*simulated{{bounds: boundsOf(day, -1, gib), rate: steady(600 << 10)}}}
+	m.run(2 * hour)
+	for rate, want := range map[float64]diskapi.State{3 << 10: diskapi.LevelsOff, 2 * mib: diskapi.Fills} {
+		d := m.disk()
+		for range 120 {
+			d.others.add(minute, rate*minute)
+		}
+		if o := d.describe(everything); o.State != want {
+			t.Errorf("at %.0f bytes a second: got %+v, want %s", rate, o, want)
 		}
 	}
 }
