@@ -8,6 +8,7 @@
 //	problem/paste          marks the lines of a message that the reader is to copy into a file
 //	protocol               the private requests and tagged fields
 //	protocol/mirrorapi     the questions that manage mirror links
+//	protocol/diskapi       the questions about the future of the disks
 //	protocol/registryapi   carries the requests of the schema registry over a Kafka connection
 //	protocol/emptyfetch    what a Fetch response without records means
 //	protocol/placement     plans which brokers hold each partition, and has the moves that requests carry

@@ -34,8 +34,8 @@ func LoweredRetention(
 	return change, len(change.Values) > 0
 }
 
-// ChangedRetention returns what to ask the brokers about new values, in case they let topics keep more. It reports false
-// unless they concern the retention of a topic, or the default of all brokers.
+// ChangedRetention returns what to ask the brokers about new values, in case they let topics keep more. It reports
+// false unless they concern the retention of a topic, or the default of all brokers.
 func ChangedRetention(
 	kind kmsg.ConfigResourceType, name string, values map[string]*string,
 ) (change protocol.RetentionChange, ok bool) {

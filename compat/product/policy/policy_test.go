@@ -65,6 +65,7 @@ func exceptions() map[string]string {
 		"sleep broker/internal/coordinator/integration/txncoord_crash_test.go": "lets a premature response arrive",
 		"sleep broker/internal/offline/continuous_cluster_stop_test.go":        "nothing shows that the backup has polled the role",
 		"sleep broker/internal/operate/integration/groupexplain_pace_test.go":  "it sets the rate of a workload on virtual time",
+		"sleep broker/internal/operate/integration/outlook_test.go":            "it sleeps only on virtual time",
 		"sleep broker/internal/replication/integration/slow_disk_test.go":      "the sleep is the latency of a disk",
 		"sleep broker/internal/testkit/conformance/accessscript_test.go":       "only while recording Apache Kafka",
 		"sleep broker/internal/testkit/conformance/adminscript_test.go":        "only while recording Apache Kafka",

@@ -5,8 +5,8 @@ import "gregor/internal/protocol"
 const (
 	// DescribeBroker asks one broker about itself. It needs DESCRIBE on the cluster.
 	DescribeBroker protocol.Question[struct{}, Broker] = "brokers.status"
-	// PreviewGrowth asks any broker what a longer retention would do to the disks. The answer is clauses, of which there
-	// are none unless the change lets a topic that is being written keep more. It needs the right to make the change.
+	// PreviewGrowth asks any broker what a longer retention would do to the disks. The answer is clauses, and has
+	// none unless the change lets a topic that is being written keep more. It needs the right to make the change.
 	PreviewGrowth protocol.Question[protocol.RetentionChange, []string] = "topics.growth"
 )
 

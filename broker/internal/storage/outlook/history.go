@@ -23,7 +23,7 @@ const (
 	detail = 5
 )
 
-// history is how much something has grown. Its time passes only while it is measured, and its resolution falls with age.
+// history is how much something has grown. Its time passes only while it is measured, and old points are fewer.
 type history struct {
 	points []point // the oldest first; the origin is implied until the first one is dropped
 	latest point

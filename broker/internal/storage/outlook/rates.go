@@ -35,7 +35,7 @@ func (w writes) isNew() bool {
 }
 
 // partsOf returns into how many parts a window is divided. A burst has to be longer than all but two of them to reach
-// each. Few parts suit a short window, which has few measurements, and one of several days, in which each should be a day.
+// each. Few parts suit a short window, which has few measurements, and one of three days, whose parts are then days.
 func partsOf(window float64) int {
 	if window < 30*minute || window > day {
 		return 3
