@@ -197,17 +197,29 @@ func TestFutureTimestampStopsRetention(t *testing.T) {
 
 		// The segment has grown by the time that the advice is followed.
 		kafkatest.WantCode(t, "produce", writeAt(c, "orders", 1, time.Now()), nil)
-		trimmed := kafkatest.Do[*kmsg.DeleteRecordsResponse](c, 1, kafkatest.DeleteRecordsRequest("orders", 0, 1))
-		kafkatest.WantCode(t, "trim", trimmed.Topics[0].Partitions[0].ErrorCode, nil)
-		if p, ok := survey(); ok {
-			t.Errorf("after the trim, health has %s", p)
-		}
-		if virtualtime.Available { // the rest of the segment is written again within five minutes
-			kafkatest.WantCode(t, "config", c.SetTopicConfig("orders", "retention.ms", "1000"), nil)
-			time.Sleep(11 * time.Minute)
-			if start := b.Partition("orders", 0).Log.StartOffset(); start != 2 {
-				t.Errorf("retention has not resumed: the log starts at %d", start)
+		trim := func(before int64) {
+			resp := kafkatest.Do[*kmsg.DeleteRecordsResponse](c, 1, kafkatest.DeleteRecordsRequest("orders", 0, before))
+			kafkatest.WantCode(t, "trim", resp.Topics[0].Partitions[0].ErrorCode, nil)
+			if p, ok := survey(); ok {
+				t.Errorf("after the trim to %d, health has %s", before, p)
 			}
+		}
+		trim(1)
+		if !virtualtime.Available {
+			return
+		}
+		// The copy of the segment keeps the header of the last trimmed batch, so health has to speak up again.
+		brokertest.Must(t, c.Conn.SetDeadline(time.Now().Add(time.Hour)))
+		time.Sleep(5 * time.Minute)
+		kafkatest.WantCode(t, "produce", writeAt(c, "orders", 1, time.Now()), nil)
+		if p, _ := survey(); !strings.HasSuffix(string(p.Command), "--before 2") {
+			t.Fatalf("health has %q", p)
+		}
+		trim(2)
+		kafkatest.WantCode(t, "config", c.SetTopicConfig("orders", "retention.ms", "1000"), nil)
+		time.Sleep(6 * time.Minute)
+		if start := b.Partition("orders", 0).Log.StartOffset(); start != 3 {
+			t.Errorf("retention has not resumed: the log starts at %d", start)
 		}
 	})
 }

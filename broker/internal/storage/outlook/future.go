@@ -59,21 +59,20 @@ func (f *Forecaster) stoppedAt(
 		return s, false
 	}
 	s = kept[0]
-	now, far := f.config.Now().UnixMilli(), max(limits.Ms, leastFar.Milliseconds())
-	if s.NewestMs-now <= far {
+	if s.NewestMs-f.config.Now().UnixMilli() <= max(limits.Ms, leastFar.Milliseconds()) {
 		return s, false
 	}
-	// A trim may have passed the record. Its segment is then about to be written again without it.
-	first, found, err := p.Log.SearchTimestamp(now+far, log.ToHighWatermark)
-	return s, err == nil && found && first.Offset < s.Next
+	// A segment that a trim has ended in is about to be written again, which shows whether the timestamp is gone.
+	_, isTrimmed, _ := p.Log.Trimmed()
+	return s, !isTrimmed
 }
 
 func futureProblem(p *replica.Partition, s log.SegmentForecast, aheadMs int64) problem.Problem {
 	end := min(s.Next, p.Log.HighWatermark())
 	return problem.Problem{
 		Kind: problem.FutureTimestamp, Subject: problem.Topic(p.Topic.Name),
-		Cause: fmt.Sprintf("retention.ms deletes nothing in partition %s, because its oldest segment has a record "+
-			"dated %s in the future", p.ID(), prose.Millis(aheadMs)),
+		Cause: fmt.Sprintf("retention.ms deletes nothing in partition %s, because its oldest segment has a "+
+			"timestamp %s in the future", p.ID(), prose.Millis(aheadMs)),
 		Fix: fmt.Sprintf("correct the producer's timestamps, and lower message.timestamp.after.max.ms so that such "+
 			"records are rejected. Once offsets %d to %d are no longer needed, delete them", p.Log.StartOffset(), end-1),
 		Command: advice.Command("topic trim", advice.Operand(p.Topic.Name), "--partitions", p.Index, "--before", end),
