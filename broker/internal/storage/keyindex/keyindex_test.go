@@ -3,6 +3,7 @@ package keyindex
 import (
 	"bytes"
 	"fmt"
+	"math/bits"
 	"math/rand/v2"
 	"slices"
 	"syscall"
@@ -267,4 +268,17 @@ func FuzzFile(f *testing.F) {
 			}
 		}
 	})
+}
+
+func TestASlowProducerLeavesFewChunks(t *testing.T) {
+	m := newModel(t, crashfs.New())
+	m.builder.limits = limits{minBytes: 300, tinyBytes: 1 << 20, maxBytes: 1 << 20, maxEntries: 1000}
+	for i := range 23 {
+		m.writeKeys(fmt.Sprintf("%02d", i))
+		m.catchUp()
+		m.wantRead("none", 0)
+		if _, list := m.indexOf(m.log.SegmentIDs()[0]); len(list) != bits.OnesCount(uint(i+1)) {
+			t.Fatalf("%d batches are in %d chunks", i+1, len(list))
+		}
+	}
 }

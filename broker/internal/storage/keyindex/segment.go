@@ -114,7 +114,7 @@ func (x *segmentIndex) remove() error {
 }
 
 // plan returns the chunks after which another is to be built, if one is due. The short ones at the end are replaced
-// when they add up to a full one or the segment is closed, so that a batch is read about twice at most.
+// when they add up to a full one or the segment is closed, so that a busy log is read about twice at most.
 func (x *segmentIndex) plan(l limits, closed bool) (keep chunks, due bool) {
 	list, size := x.chunks(), x.id.Size()
 	full, entries := len(list), 0
@@ -129,6 +129,15 @@ func (x *segmentIndex) plan(l limits, closed bool) (keep chunks, due bool) {
 		return nil, false
 	case size-list[:full].next(0).Pos >= l.maxBytes || entries >= l.maxEntries:
 		return list[:full], true
+	}
+	// A lookup reads each chunk, so a slow producer must not leave thousands. Doubling keeps the tiny ones few, and
+	// reads a batch once more for each time that its chunk doubles.
+	for len(list) > full {
+		last := list[len(list)-1]
+		if covered := last.End - last.Pos; covered >= l.tinyBytes || covered > size-last.End {
+			break
+		}
+		list = list[:len(list)-1]
 	}
 	return list, true
 }
