@@ -39,6 +39,9 @@ type SearchQuery struct {
 	// EveryEncoding makes KeyAsShown find the keys that any schema decodes to Key, also beside a key with those very
 	// bytes. That takes a scan.
 	EveryEncoding bool `json:"every_encoding,omitempty"`
+	// PackedLimit asks for up to this many records, which are packed; see EncodeAnswer. It may exceed the highest Limit.
+	// A broker goes by Limit instead if Decode is set, or if it runs release 0.8.
+	PackedLimit int `json:"packed_limit,omitempty"`
 }
 
 // HasTime reports whether the search has a start time or an end time.
@@ -111,6 +114,22 @@ type Found struct {
 	Unordered bool `json:"unordered,omitempty"`
 	// Opaque is set by a step that has compared keys as they are shown.
 	Opaque OpaqueKeys `json:"opaque_keys,omitzero"`
+	// Packed has EncodeAnswer pack the records.
+	Packed bool `json:"-"`
+}
+
+// Pack implements Packer.
+func (f Found) Pack() (rest any, records []Record) {
+	if f.Packed {
+		records, f.Records = f.Records, []Record{}
+	}
+	return f, records
+}
+
+// Unpack implements Unpacker.
+func (f *Found) Unpack(records []Record) error {
+	f.Records = records
+	return nil
 }
 
 // OpaqueKeys has examples of keys with a value that a search could not compare with a text.

@@ -60,7 +60,7 @@ func Ask[In, Out any](ctx context.Context, c Caller, broker int32, q Question[In
 		body, err = c.askRemote(ctx, broker, string(q), body)
 	}
 	if err == nil {
-		err = json.Unmarshal(body, &out)
+		err = protocol.DecodeAnswer(body, &out)
 	}
 	return out, err
 }

@@ -84,7 +84,7 @@ func AnswerWaiting[In, Out any](
 		if err != nil {
 			return nil, err
 		}
-		return json.Marshal(out)
+		return protocol.EncodeAnswer(out)
 	}})
 }
 

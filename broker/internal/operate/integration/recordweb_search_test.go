@@ -194,3 +194,44 @@ func TestASearchThatStopsAtItsLimitRemembersWhatItCouldNotRead(t *testing.T) {
 		q.After = found.Next
 	}
 }
+
+// A page that is full of bytes leaves a little room, into which an older record of another broker would fit.
+func TestPackedStepsOfSeveralLeadersStayInOrder(t *testing.T) {
+	brokertest.Run(t, func(t testing.TB) {
+		c := brokertest.StartCluster(t, 3, "log.retention.ms", "-1")
+		client := c.Controller().Dial()
+		client.CreateTopic("t", 3)
+		const each = 1500
+		var want []int64
+		for partition, size := range []int{1, 100, 300} {
+			var records []kafkatest.Record
+			for range each {
+				want = append(want, int64(len(want)+1))
+				records = append(records, at(int64(len(want)), "k", strings.Repeat("v", size)))
+			}
+			result := c.Leader("t", int32(partition)).Dial().Produce("t", int32(partition), kafkatest.Batch(t, 0, records...))
+			kafkatest.WantCode(t, "Produce", result.ErrorCode, nil)
+		}
+		slices.Reverse(want)
+		registry := brokertest.Part[*relay.Registry](c.Leader("t", 0))
+		caller := registry.NewCaller(api.Anonymous(), netip.MustParseAddrPort("127.0.0.1:1"))
+		for pageBytes, maxSteps := range map[int]int{0: 1, 100_000: 10} {
+			q := protocol.SearchQuery{Limit: 1, PackedLimit: 1 << 30, Key: []byte("k")}
+			q.Source = protocol.Source{Topic: "t", Cut: 1000, PageBytes: pageBytes}
+			var got []int64
+			for range maxSteps {
+				found, err := recordview.Search(t.Context(), caller, q)
+				brokertest.Must(t, err)
+				for _, record := range found.Records {
+					got = append(got, record.Timestamp)
+				}
+				if q.After = found.Next; found.Complete {
+					break
+				}
+			}
+			if !slices.Equal(got, want) {
+				t.Errorf("pages of %d bytes give %d of %d records, or another order", pageBytes, len(got), len(want))
+			}
+		}
+	})
+}

@@ -377,3 +377,28 @@ func TestSmallBatchesAreReadBackwardAboutOnce(t *testing.T) {
 		t.Errorf("%d bytes were read of a log of %d", fsys.bytes, l.Size())
 	}
 }
+
+func TestCompactedBatchesAreReadAboutOnce(t *testing.T) {
+	const count = 20_000
+	fsys := &countingFS{FS: crashfs.New()}
+	l := openLog(t, fsys, "/t-0", log.Config{SegmentBytes: 1 << 30, IndexIntervalBytes: 4096, Compacted: true})
+	follower, random := l.Follow(0), rand.New(rand.NewPCG(1, 1))
+	for i := range count {
+		gap := random.Int64N(int64(1 + (count-i)/100)) // compaction leaves fewer of the old records
+		_, err := follower.Append(build(t, batch.Options{BaseOffset: l.EndOffset() + gap}, 1, 100), log.CopyOptions{})
+		must(t, err)
+	}
+	must(t, follower.SetHighWatermark(l.EndOffset()))
+	var r Reader
+	all := Readable(l, ReadCommitted)
+	for direction, start := range map[string]func(){
+		"forward":  func() { r.Forward(wrappingLog{l}, all, ReadCommitted) },
+		"backward": func() { r.Backward(wrappingLog{l}, Segment{all}, ReadCommitted) },
+	} {
+		fsys.bytes = 0
+		start()
+		if got := len(batches(t, &r, math.MaxInt)); got != count || fsys.bytes > 3*l.Size() {
+			t.Errorf("%s: %d records and %d bytes were read of a log of %d", direction, got, fsys.bytes, l.Size())
+		}
+	}
+}

@@ -68,6 +68,10 @@ func gather(ctx context.Context, c relay.Caller, l layout, in stepRequest) (gath
 		if frontier := reply.Value.Frontier; frontier != nil {
 			selected.dropAfter(*frontier)
 		}
+		// A broker that has ignored PackedRecords may have more matches that are newer than those of the others.
+		if records := reply.Value.Records; in.PackedRecords > 0 && !reply.Value.Packed && len(records) == in.Records {
+			selected.dropAfter(records[len(records)-1].Rank)
+		}
 	}
 	selected.putBack(out.partitions)
 	slices.SortFunc(out.partitions, func(a, b progress) int { return cmp.Compare(a.Partition, b.Partition) })

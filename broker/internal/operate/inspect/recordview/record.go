@@ -25,7 +25,9 @@ func copyRecord(partition int32, from *batch.Record, outcome committed.Outcome, 
 		Partition: partition, Offset: from.Offset, Timestamp: from.Timestamp, Transaction: string(outcome),
 		Key: copyField(from.Key, cut), Value: copyField(from.Value, cut), HeaderCount: from.Headers.Len(),
 	}
-	r.Headers = copyHeaders(from.Headers.All(), cut)
+	if r.HeaderCount > 0 {
+		r.Headers = copyHeaders(from.Headers.All(), cut)
+	}
 	return r
 }
 

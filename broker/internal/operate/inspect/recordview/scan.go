@@ -20,6 +20,9 @@ import (
 // loadTime is how long a step waits for tiered storage.
 const loadTime = 1500 * time.Millisecond
 
+// smallLogBytes is the size up to which a key index has only a few chunks.
+const smallLogBytes = 1 << 20
+
 // scan is a step in progress. It reads one partition at a time, so that it needs one buffer for any number of them, and
 // leaves a partition as soon as its records cannot be among those that are selected.
 type scan struct {
@@ -40,8 +43,9 @@ type scan struct {
 	at        *progress
 	found     []ranked
 	foundSize int
-	lastRank  int64   // of its last match
-	matches   []match // in the current batch
+	lastRank  int64             // of its last match
+	matches   []match           // in the current batch
+	copies    []protocol.Record // of matches
 	turn      turn
 }
 
@@ -70,6 +74,10 @@ func (server *server) runStep(
 		s.countPartitions(t, out.Partitions)
 	case in.isSearch() && !in.Latest:
 		out.Frontier, out.Unordered = s.mergePartitions(t, out.Partitions)
+		// The room that a full page has left must not go to a smaller, but older match of another broker.
+		if cutoff := s.selected.cutoff; cutoff != nil && (out.Frontier == nil || *cutoff < *out.Frontier) {
+			out.Frontier = cutoff
+		}
 	default:
 		for i, from := range in.Partitions {
 			if l, ok := s.openPartition(t, from, &out.Partitions[i]); ok {
@@ -79,6 +87,7 @@ func (server *server) runStep(
 	}
 	s.selected.putBack(out.Partitions)
 	out.Records, out.Bytes, out.Busy = s.selected.records, s.scanned, time.Since(began)
+	out.Packed = in.PackedRecords > 0
 	out.Exhausted, out.NotJSON = s.exhausted, s.notJSON || s.matcher.NotJSON()
 	return out
 }
@@ -90,12 +99,21 @@ func (s *scan) openPartition(t *replica.Topic, from position, at *progress) (l w
 	p, err := readable(t, from.Partition)
 	if err == nil {
 		l = wholelog.Searching(s.loading, p)
-		err = s.open(l, from.Offset)
+		err = s.open(l, from.Offset, s.oldestIn(p))
 	}
 	if err != nil {
 		at.fail(err)
 	}
 	return l, err == nil
+}
+
+// oldestIn returns the timestamp from which a partition is searched. Newer only spares reading, and finding its offset
+// costs more than asking the key index of a small log.
+func (s *scan) oldestIn(p *replica.Partition) int64 {
+	if s.Key != nil && p.Topic.Config().KeyIndex && p.Log.Size() <= smallLogBytes {
+		return s.Since
+	}
+	return max(s.Since, s.Newer)
 }
 
 // takeTurn reads on in a partition, and adds what it finds to the selection.
@@ -137,7 +155,7 @@ func (s *scan) tooOld(l wholelog.Log) bool {
 }
 
 // open finds the bounds of the current partition and the position within them.
-func (s *scan) open(l wholelog.Log, offset int64) (err error) {
+func (s *scan) open(l wholelog.Log, offset, since int64) (err error) {
 	if s.At != nil {
 		if offset, err = committed.Since(l, *s.At, s.Isolation); err != nil {
 			return err
@@ -145,7 +163,7 @@ func (s *scan) open(l wholelog.Log, offset int64) (err error) {
 	}
 	high := l.HighWatermark() // first, so that records which arrive now do not count as held
 	bounds := committed.Readable(l, s.Isolation)
-	if since := max(s.Since, s.Newer); since > 0 {
+	if since > 0 {
 		from, err := committed.Since(l, since, s.Isolation)
 		if err != nil {
 			return err
@@ -185,7 +203,7 @@ func (s *scan) rank(timestamp int64) (int64, bool) {
 }
 
 func (s *scan) partitionFull() bool {
-	return len(s.found) >= s.Records || len(s.found) > 0 && s.foundSize >= s.Bytes
+	return len(s.found) >= s.limit() || len(s.found) > 0 && s.foundSize >= s.Bytes
 }
 
 func (s *scan) copy(from *batch.Record) protocol.Record {
@@ -274,8 +292,8 @@ func (s *scan) findMatches() (all bool) {
 			s.at.Matches++
 			continue
 		}
-		if len(s.matches) == 2*s.Records {
-			s.matches, all = slices.Delete(s.matches, 0, s.Records), false
+		if len(s.matches) == 2*s.limit() {
+			s.matches, all = slices.Delete(s.matches, 0, s.limit()), false
 		}
 		s.matches = append(s.matches, match{record.Offset, record.Timestamp})
 	}
@@ -293,13 +311,14 @@ func (s *scan) wants(m *recordmatch.Matcher, r *batch.Record) bool {
 // read further. A batch can only be decoded from its start, so this takes a second pass, which copies only those.
 func (s *scan) keepMatches() (more bool) {
 	first := len(s.matches)
-	for ; first > 0 && len(s.found)+len(s.matches)-first < s.Records; first-- {
+	for ; first > 0 && len(s.found)+len(s.matches)-first < s.limit(); first-- {
 		if _, ok := s.rank(s.matches[first-1].timestamp); !ok {
 			break
 		}
 	}
 	copies := s.copyMatches(s.matches[first:])
 	first = len(s.matches) - len(copies)
+	s.found = grow(s.found, len(copies))
 	for _, record := range slices.Backward(copies) {
 		s.keep(record, s.selected.rank(record.Timestamp, s.lastRank))
 		s.at.Next = record.Offset
@@ -317,10 +336,12 @@ func (s *scan) keepMatches() (more bool) {
 
 // copyMatches copies matches of the current batch. It drops the oldest while the others overfill a page, because
 // decoded records can be far larger than their batch.
-func (s *scan) copyMatches(matches []match) (copies []protocol.Record) {
+func (s *scan) copyMatches(matches []match) []protocol.Record {
 	if len(matches) == 0 {
 		return nil
 	}
+	s.copies = slices.Grow(s.copies[:0], len(matches))
+	copies := s.copies
 	var record batch.Record
 	size := 0
 	for s.reader.Rewind(); s.reader.NextRecord(&record); {
@@ -330,7 +351,7 @@ func (s *scan) copyMatches(matches []match) (copies []protocol.Record) {
 		copies, matches = append(copies, s.copy(&record)), matches[1:]
 		for size += recordSize(&copies[len(copies)-1]); len(copies) > 1 && size-recordSize(&copies[0]) > s.Bytes; {
 			size -= recordSize(&copies[0])
-			copies = slices.Delete(copies, 0, 1)
+			copies[0], copies = protocol.Record{}, copies[1:]
 		}
 	}
 	return copies

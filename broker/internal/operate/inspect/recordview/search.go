@@ -67,7 +67,7 @@ func searchStep(ctx context.Context, c relay.Caller, l layout, q protocol.Search
 		return protocol.Found{}, err
 	}
 	found := protocol.Found{Gaps: g.Gaps, Records: g.records, Held: g.held(), Bytes: g.bytes, Partitions: len(l.Leaders)}
-	found.Opaque = g.opaque
+	found.Opaque, found.Packed = g.opaque, in.PackedRecords > 0
 	found.NotJSON = g.notJSON || strings.HasSuffix(q.After, notJSONMark)
 	found.Unordered = g.unordered || strings.HasSuffix(strings.TrimSuffix(q.After, notJSONMark), unorderedMark)
 	for _, p := range g.partitions {
@@ -116,6 +116,8 @@ func searchRequest(q protocol.SearchQuery, l layout) (stepRequest, error) {
 	}
 	if q.Latest {
 		in.Records = 1
+	} else if !q.Decode {
+		in.PackedRecords = min(q.PackedLimit, maxPackedRecords)
 	}
 	unmarked := strings.TrimSuffix(strings.TrimSuffix(q.After, notJSONMark), unorderedMark)
 	positions, newer, hasNewer := strings.Cut(unmarked, "~")

@@ -1,7 +1,6 @@
 package recordview
 
 import (
-	"cmp"
 	"math"
 	"slices"
 	"sort"
@@ -32,7 +31,7 @@ type selection struct {
 }
 
 func newSelection(in stepRequest) selection {
-	return selection{backward: in.Backward, latest: in.Latest, maxRecords: in.Records, maxBytes: in.Bytes}
+	return selection{backward: in.Backward, latest: in.Latest, maxRecords: in.limit(), maxBytes: in.Bytes}
 }
 
 // rank returns the rank of a record that follows one of its partition with the rank previous. Producers choose
@@ -53,10 +52,12 @@ func (s *selection) add(records []ranked) {
 	if len(records) == 0 {
 		return
 	}
-	unmoved := sort.Search(len(s.records), func(i int) bool { return s.records[i].Rank > records[0].Rank })
-	s.records = append(s.records, records...)
-	slices.SortStableFunc(s.records[unmoved:], func(a, b ranked) int { return cmp.Compare(a.Rank, b.Rank) })
-	for i := range records {
+	old := len(s.records)
+	s.records = grow(s.records, len(records))[:old+len(records)]
+	for i, r := range slices.Backward(records) {
+		unmoved := sort.Search(old, func(i int) bool { return s.records[i].Rank > r.Rank })
+		copy(s.records[unmoved+i+1:], s.records[unmoved:old])
+		s.records[unmoved+i], old = r, unmoved
 		s.size += recordSize(&records[i].Record)
 	}
 	for len(s.records) > 1 && (len(s.records) > s.maxRecords || s.size > s.maxBytes) {
@@ -66,6 +67,14 @@ func (s *selection) add(records []ranked) {
 	if len(s.records) == s.maxRecords {
 		s.cutoff = new(s.last().Rank)
 	}
+}
+
+// grow makes room for n more records. It doubles the slice, where append would copy a long one five times over.
+func grow(records []ranked, n int) []ranked {
+	if len(records)+n <= cap(records) {
+		return records
+	}
+	return slices.Grow(records, max(n, len(records)))
 }
 
 func (s *selection) last() *ranked { return &s.records[len(s.records)-1] }

@@ -1,6 +1,8 @@
 package recordview
 
 import (
+	"cmp"
+	"fmt"
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kerr"
@@ -18,6 +20,8 @@ import (
 const (
 	// MaxRecords is the most records that a page or a step of a search can have.
 	MaxRecords = 1000
+	// maxPackedRecords replaces MaxRecords if the records are packed. With short steps, large batches are read many times.
+	maxPackedRecords = 16 << 10
 	// MaxPageBytes limits their keys, values and headers together. The first record may exceed it.
 	MaxPageBytes = 4 << 20
 	// MaxValueBytes is the longest value that can be read.
@@ -72,7 +76,12 @@ type stepRequest struct {
 
 	Records, Bytes, Cut int
 	ScanBytes           int64
+	// PackedRecords replaces Records, and has the result packed. Release 0.8 ignores it.
+	PackedRecords int `json:",omitempty"`
 }
+
+// limit returns the most records that the step may select.
+func (in *stepRequest) limit() int { return cmp.Or(in.PackedRecords, in.Records) }
 
 // isSearch reports whether the step looks for certain records, and so may read much and return little.
 func (in *stepRequest) isSearch() bool {
@@ -106,6 +115,8 @@ func (in *stepRequest) check() error {
 	switch {
 	case in.Records < 1 || in.Records > MaxRecords:
 		return kafkaerr.New(kerr.InvalidRequest, "the limit is %d; it must be from 1 to %d", in.Records, MaxRecords)
+	case in.PackedRecords < 0 || in.PackedRecords > maxPackedRecords || (in.PackedRecords > 0 && in.Decode):
+		return kafkaerr.New(kerr.InvalidRequest, "%d records cannot be packed", in.PackedRecords)
 	case in.Cut < 1 || in.Cut > MaxValueBytes:
 		return kafkaerr.New(kerr.InvalidRequest, "the cut is %d; it must be from 1 to %d", in.Cut, MaxValueBytes)
 	case len(in.ShownKey) > recordmatch.MaxTextBytes:
@@ -131,11 +142,39 @@ type stepResult struct {
 	NotJSON    bool // see recordmatch.Matcher.NotJSON
 	// Opaque is set for a ShownKey, except by release 0.8.
 	Opaque *protocol.OpaqueKeys `json:",omitempty"`
-	// Frontier is the best rank that a match can have in what the step had no time to search.
+	// Frontier is the best rank that a match can have in what the step had no time or no room for.
 	Frontier *int64 `json:",omitempty"`
 	// Unordered says that a match may come after an older one: the limits of the step were too small to compare the
 	// partitions, or the timestamps of one are out of order.
 	Unordered bool `json:",omitempty"`
+	// Packed says that the step has gone by PackedRecords. Between brokers, Ranks then has those of the packed records.
+	Packed bool    `json:",omitempty"`
+	Ranks  []int64 `json:",omitempty"`
+}
+
+// Pack implements protocol.Packer.
+func (r stepResult) Pack() (rest any, records []protocol.Record) {
+	if !r.Packed {
+		return r, nil
+	}
+	records, r.Ranks = make([]protocol.Record, len(r.Records)), make([]int64, len(r.Records))
+	for i := range r.Records {
+		records[i], r.Ranks[i] = r.Records[i].Record, r.Records[i].Rank
+	}
+	r.Records = nil
+	return r, records
+}
+
+// Unpack implements protocol.Unpacker.
+func (r *stepResult) Unpack(records []protocol.Record) error {
+	if len(records) != len(r.Ranks) {
+		return fmt.Errorf("%d records have %d ranks", len(records), len(r.Ranks))
+	}
+	r.Records = make([]ranked, len(records))
+	for i := range records {
+		r.Records[i] = ranked{records[i], r.Ranks[i]}
+	}
+	return nil
 }
 
 // progress is what a step did in one partition.

@@ -87,7 +87,7 @@ func decode(resp *protocol.QuestionResponse, answer any) error {
 		_ = json.Unmarshal(resp.Body, &commands) // most errors have no body
 		return refusal{code, commands.For(cmp.Or(resp.ErrorMessage, code.Description))}
 	}
-	if err := json.Unmarshal(resp.Body, answer); err != nil {
+	if err := protocol.DecodeAnswer(resp.Body, answer); err != nil {
 		return fmt.Errorf("cannot read the broker's answer (%w); use the gregor of the broker's version", err)
 	}
 	return nil

@@ -23,18 +23,21 @@ type printer struct {
 
 func (p *printer) print(records []protocol.Record) error {
 	asJSON := p.session.Format == terminal.JSON
-	var pending []*kgo.Record
-	for _, r := range records {
-		pending = append(pending, p.convert(r))
+	var converted kgo.Record
+	for i := range records {
+		r := &records[i]
+		p.convert(r, &converted)
+		if err := p.writer.Buffer(&converted); err != nil {
+			return err
+		}
 		cut := r.Key.Cut() || r.Value.Cut() || asJSON && r.HeadersCut()
 		tombstone := r.Value.Data == nil && !asJSON // in text, it looks like an empty value
 		if !cut && !tombstone {
 			continue
 		}
-		if err := p.writer.Write(pending); err != nil {
+		if err := p.writer.Flush(); err != nil {
 			return err
 		}
-		pending = pending[:0]
 		if tombstone {
 			fmt.Fprintf(p.session.Err, "gregor: offset %d of partition %d is a tombstone\n", r.Offset, r.Partition)
 		}
@@ -44,18 +47,17 @@ func (p *printer) print(records []protocol.Record) error {
 				advice.Command("consume", "-p", r.Partition, "--from", r.Offset, "-c", 1, advice.Operand(p.topic)))
 		}
 	}
-	return p.writer.Write(pending)
+	return p.writer.Flush()
 }
 
-func (p *printer) convert(r protocol.Record) *kgo.Record {
-	out := &kgo.Record{Topic: p.topic, Partition: r.Partition, Offset: r.Offset, Key: r.Key.Data, Value: r.Value.Data}
+func (p *printer) convert(r *protocol.Record, out *kgo.Record) {
+	*out = kgo.Record{Topic: p.topic, Partition: r.Partition, Offset: r.Offset, Key: r.Key.Data, Value: r.Value.Data}
 	if r.Timestamp >= 0 {
 		out.Timestamp = time.UnixMilli(r.Timestamp)
 	}
 	for _, h := range r.Headers {
 		out.Headers = append(out.Headers, kgo.RecordHeader{Key: string(h.Key.Data), Value: h.Value.Data})
 	}
-	return out
 }
 
 // complete returns an error if a part of a record was left out.

@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"math"
 	"slices"
 	"time"
 
@@ -49,13 +50,11 @@ type search struct {
 }
 
 func (s *search) run(ctx context.Context, q protocol.SearchQuery) error {
-	if s.count > 0 {
-		q.Limit = int(min(s.count, stepRecords))
-	}
 	var latest []protocol.Record
 	var printed int64
 	var shown listing
 	step := q
+	s.limit(&step, printed)
 	err := s.walk(ctx, &step, func(records []protocol.Record) error {
 		if q.Latest { // a later step may find a newer one
 			latest = records
@@ -70,9 +69,7 @@ func (s *search) run(ctx context.Context, q protocol.SearchQuery) error {
 		if printed += int64(len(records)); err == nil && printed == s.count {
 			return errEnough
 		}
-		if s.count > 0 { // so that no step moves the position past a record that is not printed
-			step.Limit = int(min(s.count-printed, stepRecords))
-		}
+		s.limit(&step, printed)
 		return err
 	})
 	// To a script that has asked for a count, reaching it is no news.
@@ -110,6 +107,15 @@ func (s *search) run(ctx context.Context, q protocol.SearchQuery) error {
 			terminal.Count(s.held, "offset"))
 	}
 	return s.out.complete()
+}
+
+// limit asks for as many records as may still be printed, so that no step moves the position past one that is not.
+func (s *search) limit(step *protocol.SearchQuery, printed int64) {
+	step.PackedLimit = math.MaxInt32
+	if s.count > 0 {
+		step.PackedLimit = int(min(s.count-printed, math.MaxInt32))
+	}
+	step.Limit = min(step.PackedLimit, stepRecords)
 }
 
 // uncompared says that a key may have been overlooked.

@@ -34,8 +34,8 @@ type decodedJSON struct {
 	ValueError  string                 `json:"value_error,omitempty"`
 }
 
-// writeDecoded decodes a record, and passes it to writeText unless the format is JSON.
-func (w *Writer) writeDecoded(r *kgo.Record, writeText func(*kgo.Record) error) error {
+// writeDecoded decodes a record and prints it.
+func (w *Writer) writeDecoded(r *kgo.Record) error {
 	var key Decoded
 	value, err := w.decode(r, schemaclient.Value)
 	if err == nil && w.printsKeys() {
@@ -53,7 +53,7 @@ func (w *Writer) writeDecoded(r *kgo.Record, writeText func(*kgo.Record) error) 
 		shown.Value = value.JSON
 	}
 	if w.format != terminal.JSON {
-		return writeText(&shown)
+		return w.writePlain(&shown)
 	}
 	w.scratch.Set(&shown)
 	return w.encode(&decodedJSON{

@@ -60,21 +60,33 @@ func (w *Writer) SetTemplate(t Template) { w.template = t }
 
 // Write prints the records. If it returns nil, none of them is left in a buffer.
 func (w *Writer) Write(records []*kgo.Record) error {
-	write := w.writeText
-	if w.format == terminal.JSON {
-		write = w.writeJSON
-	} else if len(w.template.parts) > 0 {
-		write = w.writeTemplate
-	}
-	if plain := write; w.decode != nil {
-		write = func(r *kgo.Record) error { return w.writeDecoded(r, plain) }
-	}
 	for _, r := range records {
-		if err := write(r); err != nil {
+		if err := w.Buffer(r); err != nil {
 			return err
 		}
 	}
-	return w.out.Flush()
+	return w.Flush()
+}
+
+// Buffer prints a record by the next Flush at the latest. It does not keep r.
+func (w *Writer) Buffer(r *kgo.Record) error {
+	if w.decode != nil {
+		return w.writeDecoded(r)
+	}
+	return w.writePlain(r)
+}
+
+// Flush prints what is left in the buffer.
+func (w *Writer) Flush() error { return w.out.Flush() }
+
+func (w *Writer) writePlain(r *kgo.Record) error {
+	switch {
+	case w.format == terminal.JSON:
+		return w.writeJSON(r)
+	case len(w.template.parts) > 0:
+		return w.writeTemplate(r)
+	}
+	return w.writeText(r)
 }
 
 func (w *Writer) writeJSON(r *kgo.Record) error {
