@@ -2,6 +2,7 @@ package logfiles
 
 import (
 	"bufio"
+	"cmp"
 	"errors"
 	"fmt"
 	"strconv"
@@ -22,7 +23,8 @@ type dumper struct {
 
 	out     *bufio.Writer
 	reader  batch.Reader
-	scratch recordio.JSON
+	json    *recordio.Writer // for records; it is never used together with out
+	scratch kgo.Record
 }
 
 func dumpCommand(s terminal.Streams) *cobra.Command {
@@ -45,7 +47,7 @@ produce reads. They include the records of aborted transactions.`,
 				return err
 			}
 			warnOfCommitLogs(s, segments)
-			d.out = bufio.NewWriter(s.Out)
+			d.out, d.json = bufio.NewWriter(s.Out), recordio.NewWriter(s, terminal.JSON, nil)
 			return d.dump(segments)
 		},
 	}
@@ -62,7 +64,7 @@ func (d *dumper) dump(segments []segment) error {
 			fmt.Fprintf(d.out, "%s:\n", terminal.Escape(seg.path))
 		}
 		problems = append(problems, s.scan(seg, func(b *checkedBatch) error { return d.printBatch(seg.path, b) }))
-		if err := d.out.Flush(); err != nil {
+		if err := cmp.Or(d.out.Flush(), d.json.Flush()); err != nil {
 			return err
 		}
 	}
@@ -88,12 +90,11 @@ func (d *dumper) printBatch(file string, b *checkedBatch) (err error) {
 
 func (d *dumper) printRecord(r *batch.Record) error {
 	if d.format == terminal.JSON {
-		record := kgo.Record{Offset: r.Offset, Timestamp: time.UnixMilli(r.Timestamp), Key: r.Key, Value: r.Value}
+		d.scratch = kgo.Record{Offset: r.Offset, Timestamp: time.UnixMilli(r.Timestamp), Key: r.Key, Value: r.Value}
 		for h := range r.Headers.All() {
-			record.Headers = append(record.Headers, kgo.RecordHeader(h))
+			d.scratch.Headers = append(d.scratch.Headers, kgo.RecordHeader(h))
 		}
-		d.scratch.Set(&record)
-		return terminal.WriteJSON(d.out, &d.scratch)
+		return d.json.Buffer(&d.scratch)
 	}
 	fmt.Fprintf(d.out, "  offset=%d time=%s key=%s value=%s", r.Offset, timeText(r.Timestamp), quote(r.Key), quote(r.Value))
 	for h := range r.Headers.All() {
