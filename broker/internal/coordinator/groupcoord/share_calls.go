@@ -44,12 +44,16 @@ type shareCall struct {
 	group  string
 	owner  *shareOperation   // nil if the group makes the call by itself
 	queued []*shareOperation // begin when the call is done; guarded by the group's slot until then
+
+	done context.Context // ends once the group has heard of the outcome
+	end  context.CancelFunc
 }
 
 // effects converts the effects of an event, so that its call starts when its records are committed.
 func (g *shareGroup) effects(e sharegroup.Effects, owner *shareOperation) group.Effects {
 	if e.Call != nil {
 		g.call = &shareCall{Call: e.Call, shard: g.shard, group: g.id, owner: owner}
+		g.call.done, g.call.end = context.WithCancel(context.Background())
 		e.Replies = append(e.Replies, g.shard.c.afterCommit(g.call.run))
 	}
 	return e.Effects
@@ -74,6 +78,7 @@ func (s *shareCall) run(ctx context.Context, err *kerr.Error) {
 		}
 		return e
 	})
+	s.end()
 	for _, op := range s.queued {
 		s.shard.Event(s.group, op.run)
 	}

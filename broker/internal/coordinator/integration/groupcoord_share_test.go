@@ -14,6 +14,7 @@ import (
 
 	"gregor/broker/internal/coordinator"
 	"gregor/broker/internal/coordinator/sharecoord"
+	"gregor/broker/internal/coordinator/sharecoord/sharestate"
 	"gregor/broker/internal/replication/replica"
 	"gregor/broker/internal/security/acl"
 	"gregor/broker/internal/testkit/brokertest"
@@ -338,5 +339,35 @@ func TestShareGroupRights(t *testing.T) {
 		allow(kmsg.ACLResourceTypeTopic, "t", kmsg.ACLOperationRead)
 		c.want(c.alter("t", 0), "ok")
 		c.want(c.deleteOffsets("t"), "ok")
+	})
+}
+
+func TestAJoinWaitsForTheFirstPartitions(t *testing.T) {
+	brokertest.Run(t, func(t testing.TB) {
+		c := startShares(t)
+		waittest.For(t, func() bool { // the first call has to create the topic of the states
+			return c.state.ReadSummary(t.Context(), []sharestate.Key{c.key()})[0].Err == nil
+		})
+		first := c.heartbeat("a", 0, "t")
+		if a := first.Assignment; a == nil || len(a.TopicPartitions) != 1 || len(a.TopicPartitions[0].Partitions) != 2 {
+			t.Fatalf("the first response is %+v", first)
+		}
+		kafkatest.WantCode(t, "the next heartbeat", c.heartbeat("a", first.MemberEpoch).ErrorCode, nil)
+	})
+}
+
+func TestAJoinThatHasWaitedInVainGetsItsPartitionsLater(t *testing.T) {
+	brokertest.Run(t, func(t testing.TB) {
+		c := startShares(t)
+		release := c.state.hold()
+		resp := c.heartbeat("a", 0, "t")
+		if resp.ErrorCode != 0 || len(resp.Assignment.TopicPartitions) > 0 {
+			t.Fatalf("the first response is %+v", resp)
+		}
+		release()
+		waittest.For(t, func() bool {
+			resp = c.heartbeat("a", resp.MemberEpoch)
+			return resp.Assignment != nil && len(resp.Assignment.TopicPartitions) == 1
+		})
 	})
 }

@@ -73,6 +73,8 @@ type shareMember struct {
 	version      int16 // of ShareFetch and ShareAcknowledge
 	epoch        int32
 	sessionEpoch int32 // of the next request
+	// assignedAtJoin has the topics of the last heartbeat, if that was a join and has got partitions.
+	assignedAtJoin []scriptTopic
 }
 
 func (s *scriptRun) shareMember(group, id string, topic scriptTopic) *shareMember {
@@ -103,14 +105,17 @@ func (m *shareMember) heartbeat(epoch int32, topics ...scriptTopic) *shareHeartb
 func (m *shareMember) beat(name string, epoch int32, topics ...scriptTopic) {
 	m.s.t.Helper()
 	if resp := m.s.ask(name, 1, m.heartbeat(epoch, topics...)).(*shareHeartbeatResponse); resp.ErrorCode == 0 {
-		m.epoch = resp.MemberEpoch
+		m.epoch, m.assignedAtJoin = resp.MemberEpoch, nil
+		if epoch == 0 && resp.Assignment != nil && len(resp.Assignment.TopicPartitions) > 0 {
+			m.assignedAtJoin = topics
+		}
 	}
 }
 
 // awaitPartitions sends heartbeats until the member is assigned that many partitions.
 func (m *shareMember) awaitPartitions(name string, count int) {
 	m.s.t.Helper()
-	r := m.heartbeat(m.epoch)
+	r := m.heartbeat(m.epoch, m.assignedAtJoin...) // only a full request is told its partitions again
 	askUntil(m.s, name, 1, r, func(resp *shareHeartbeatResponse) bool {
 		m.epoch, r.MemberEpoch = resp.MemberEpoch, resp.MemberEpoch
 		if resp.Assignment == nil {

@@ -198,12 +198,17 @@ func (g *Group) heartbeatInterval(at group.Instant, m *member) time.Duration {
 	switch {
 	case len(m.current.Assigned) > 0:
 		return interval
-	case g.call != nil && len(g.call.Initialize) > 0 && g.retry.delay == 0:
+	case g.Initializing():
 		return min(interval, eagerInterval)
 	case g.epoch > g.targetEpoch.Epoch:
 		return min(interval, max(g.untilAssignment(at), eagerInterval))
 	}
 	return interval
+}
+
+// Initializing reports whether a call is initializing partitions, and is not the retry of one that has failed.
+func (g *Group) Initializing() bool {
+	return g.call != nil && len(g.call.Initialize) > 0 && g.retry.delay == 0
 }
 
 func responseAssignment(a assignor.Assignment) *kmsg.ShareGroupHeartbeatResponseAssignment {
