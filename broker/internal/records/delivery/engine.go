@@ -16,6 +16,7 @@ import (
 	"gregor/broker/internal/replication/replica"
 	"gregor/broker/internal/storage/committed"
 	"gregor/internal/config"
+	"gregor/internal/invariants"
 )
 
 // The workers share memoryBudget bytes for the records that are due next, but each gets minBudget.
@@ -68,6 +69,7 @@ type Engine struct {
 	reading     chan struct{} // has an element for each worker that is reading its log
 	readers     sync.Pool     // of *committed.Reader
 	producerIDs txncoord.ProducerIDs
+	largeValue  int          // see sourceRecord.Brief
 	holding     atomic.Int64 // the number of workers with waiting records
 
 	mu       sync.Mutex
@@ -78,12 +80,13 @@ type Engine struct {
 // New returns an Engine. It costs nothing until a topic delivers.
 func New(c Config) *Engine {
 	e := &Engine{
-		config:   c,
-		started:  make(chan struct{}),
-		reading:  make(chan struct{}, max(1, runtime.GOMAXPROCS(0)/2)),
-		readers:  sync.Pool{New: func() any { return new(committed.Reader) }},
-		workers:  make(map[*replica.Partition]*worker),
-		counters: make(map[*replica.Topic]*counters),
+		config:     c,
+		started:    make(chan struct{}),
+		reading:    make(chan struct{}, max(1, runtime.GOMAXPROCS(0)/2)),
+		readers:    sync.Pool{New: func() any { return new(committed.Reader) }},
+		largeValue: invariants.Threshold("delayed-value", 1<<10, 16),
+		workers:    make(map[*replica.Partition]*worker),
+		counters:   make(map[*replica.Topic]*counters),
 	}
 	e.ctx, e.cancel = context.WithCancel(context.Background())
 	return e

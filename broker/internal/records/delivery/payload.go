@@ -5,6 +5,7 @@ import (
 	"strconv"
 
 	"gregor/broker/internal/records/delivery/duetime"
+	"gregor/broker/internal/storage/committed"
 	"gregor/log/batch"
 )
 
@@ -16,9 +17,38 @@ const recordOverhead = 64
 
 // A payload is a record in one allocation: its key, value and timestamp, and the key and value of each header that is
 // delivered with it. Lengths are as in a batch. It is never stored.
+//
+// A brief payload has the length inLog in place of its value, followed by the value's place in the log.
+const inLog = -2
 
 func appendPayload(b []byte, r *batch.Record) []byte {
-	b = appendField(appendField(b, r.Key), r.Value)
+	return appendRest(appendField(appendField(b, r.Key), r.Value), r)
+}
+
+func appendBrief(b []byte, r *batch.Record, at committed.Place) []byte {
+	b = binary.AppendVarint(appendField(b, r.Key), inLog)
+	for _, n := range [...]uint32{at.Pos, at.Size, at.Checksum} {
+		b = binary.BigEndian.AppendUint32(b, n)
+	}
+	return appendRest(b, r)
+}
+
+// cutBrief returns the place of a brief payload's value, and what follows it. It reports false for a whole payload.
+func cutBrief(payload []byte) (at committed.Place, rest []byte, ok bool) {
+	_, rest = cutField(payload)
+	size, n := binary.Varint(rest)
+	if size != inLog {
+		return at, nil, false
+	}
+	rest = rest[n:]
+	for _, field := range [...]*uint32{&at.Pos, &at.Size, &at.Checksum} {
+		*field, rest = binary.BigEndian.Uint32(rest), rest[4:]
+	}
+	return at, rest, true
+}
+
+// appendRest appends what follows the value.
+func appendRest(b []byte, r *batch.Record) []byte {
 	b = binary.AppendVarint(b, r.Timestamp)
 	for h := range r.Headers.All() {
 		if h.Key != timestampHeader && !duetime.IsHeader(h.Key) { // they would delay the record again in a chain

@@ -76,13 +76,14 @@ func (s *session) plan(ctx context.Context, now int64) (*round, error) {
 	}
 	in.ProducerID, in.ProducerEpoch = s.last.ProducerID, s.last.ProducerEpoch+1
 
-	a := admission{intent: in, source: s.partition.Index, target: target, sizes: make(map[int32]int)}
+	a := admission{intent: in, source: s.partition.Index, log: s.openSource(), target: target, sizes: make(map[int32]int)}
+	defer s.closeSource(a.log)
 	a.chooseHash = sync.OnceValue(func() error { return s.chooseHash(ctx, in) })
 	taken := s.table.Take(now, a.admit)
 	if taken == nil {
 		return nil, a.refusal
 	}
-	in.Step, s.last = taken.Step, in
+	in.Step, s.last, taken.Entries = taken.Step, in, a.admitted
 	r := newRound(taken, in, s.partition.Index)
 	r.fresh = true
 	return r, nil
@@ -106,17 +107,22 @@ func checkTarget(t *replica.Topic) error {
 
 // admission decides where a round ends. Each partition's records must fit into one batch.
 type admission struct {
-	intent  *intent
-	source  int32
-	target  *replica.Topic
-	sizes   map[int32]int // by partition
-	total   int
-	refusal error // why the first record was not admitted
+	intent   *intent
+	source   int32
+	log      *source
+	target   *replica.Topic
+	admitted []timetable.Entry // with their whole payloads
+	sizes    map[int32]int     // by partition
+	total    int
+	refusal  error // why the first record was not admitted
 	// chooseHash sets the intent's Hash. It is called only for a key, because it may read the target.
 	chooseHash func() error
 }
 
 func (a *admission) admit(e timetable.Entry) bool {
+	if e.Payload, a.refusal = a.log.whole(e); a.refusal != nil {
+		return false
+	}
 	conf, key := a.target.Config(), keyOf(e.Payload)
 	if len(key) > 0 {
 		if a.refusal = a.chooseHash(); a.refusal != nil {
@@ -136,9 +142,13 @@ func (a *admission) admit(e timetable.Entry) bool {
 	if a.refusal == nil && !fits {
 		_, a.refusal = buildBatch(a.intent, []timetable.Entry{e}, a.target, a.intent.Time)
 	}
+	if a.refusal != nil {
+		return false
+	}
 	a.sizes[n] += size
 	a.total += size
-	return a.refusal == nil
+	a.admitted = append(a.admitted, e)
+	return true
 }
 
 // buildBatch returns the batch of a round for one partition.

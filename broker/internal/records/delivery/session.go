@@ -73,7 +73,9 @@ func (s *session) run(ctx context.Context) error {
 	for err == nil {
 		s.table.SetBudget(s.engine.budget())
 		s.trim()
-		s.startTask(ctx)
+		if err := s.startTask(ctx); err != nil {
+			return err
+		}
 		s.publish()
 		err = s.await(ctx, grown, timer)
 	}
@@ -90,9 +92,9 @@ func (s *session) trim() {
 func (s *session) caughtUp() bool { return s.table.Restored() && s.table.Scanned() >= s.backlog }
 
 // startTask starts what is to be stored or written next, if its time has come.
-func (s *session) startTask(ctx context.Context) {
+func (s *session) startTask(ctx context.Context) error {
 	if s.task != nil || !s.caughtUp() {
-		return
+		return nil
 	}
 	now, began := s.engine.now(), time.Now()
 	switch {
@@ -102,9 +104,12 @@ func (s *session) startTask(ctx context.Context) {
 		s.start(r, func() error { return s.deliver(ctx, r) })
 	case s.table.Ready(now) && !began.Before(s.nextRound):
 		r, err := s.plan(ctx, now)
+		if errors.Is(err, errReread) {
+			return err
+		}
 		if err != nil {
 			s.nextRound = began.Add(s.failed(&s.blocked, began, err))
-			return
+			return nil
 		}
 		if !s.table.Ready(now) {
 			s.nextRound = began.Add(roundInterval)
@@ -122,6 +127,7 @@ func (s *session) startTask(ctx context.Context) {
 		s.blocked.Reset()
 		s.succeeded()
 	}
+	return nil
 }
 
 func (s *session) start(r *round, task func() error) {

@@ -2,6 +2,8 @@ package delivery
 
 import (
 	"cmp"
+	"encoding/binary"
+	"errors"
 	"fmt"
 
 	"gregor/broker/internal/records/delivery/duetime"
@@ -22,9 +24,8 @@ const (
 
 // read adds a piece of the log's end to the table, a piece of what is due soon, or both.
 func (s *session) read(scan, refill bool) error {
-	src := source{log: s.partition.Log, reader: s.engine.readers.Get().(*committed.Reader)}
-	defer s.engine.readers.Put(src.reader)
-	defer src.reader.Release()
+	src := s.openSource()
+	defer s.closeSource(src)
 	now := s.engine.now()
 	if scan && src.log.LastStable() <= s.table.Scanned() { // a watch also ends when the log is closed or fails
 		return cmp.Or(src.log.Err(), log.ErrClosed)
@@ -39,6 +40,16 @@ func (s *session) read(scan, refill bool) error {
 		return s.table.Refill(src.read, now)
 	}
 	return nil
+}
+
+func (s *session) openSource() *source {
+	reader := s.engine.readers.Get().(*committed.Reader)
+	return &source{log: s.partition.Log, reader: reader, record: sourceRecord{reader: reader, large: s.engine.largeValue}}
+}
+
+func (s *session) closeSource(src *source) {
+	src.reader.Release()
+	s.engine.readers.Put(src.reader)
 }
 
 // source reads the committed records of a log for a table.
@@ -75,6 +86,24 @@ func (s *source) scan(from int64, visit func(timetable.Record)) (next int64, err
 	return r.Rest().From, s.err()
 }
 
+// errReread means that the table has a record which the log does not give again, so it must be built anew.
+var errReread = errors.New("a waiting record cannot be read again")
+
+// whole returns the payload of an entry, and reads its value if the table has left that in the log.
+func (s *source) whole(e timetable.Entry) ([]byte, error) {
+	at, rest, ok := cutBrief(e.Payload)
+	if !ok {
+		return e.Payload, nil
+	}
+	b := appendField(make([]byte, 0, len(e.Payload)+int(at.Size)), keyOf(e.Payload))
+	b = binary.AppendVarint(b, int64(at.Size))
+	b, found, err := s.reader.AppendValue(b, yieldingLog{s.log}, e.Offset, at)
+	if !found {
+		return nil, fmt.Errorf("%w at offset %d: %w", errReread, e.Offset, cmp.Or(err, log.ErrOffsetOutOfRange))
+	}
+	return append(b, rest...), nil
+}
+
 func (s *source) err() error {
 	err := s.reader.Err()
 	if err != nil { // if the log finds damage too, it has the replica rebuilt, and another one takes over meanwhile
@@ -93,6 +122,8 @@ func (s *source) visitBatch(visit func(timetable.Record)) {
 // sourceRecord implements timetable.Record.
 type sourceRecord struct {
 	record  batch.Record
+	reader  *committed.Reader
+	large   int // the size from which a value is left in the log
 	scratch []byte
 }
 
@@ -106,6 +137,20 @@ func (r *sourceRecord) Due(rule timetable.Rule) int64 {
 
 func (r *sourceRecord) Payload() []byte {
 	r.scratch = appendPayload(r.scratch[:0], &r.record)
+	return append([]byte(nil), r.scratch...)
+}
+
+// Brief leaves a large value in the log. Otherwise few records would fit into the window, and with scattered due times
+// each refill would read the whole log for them.
+func (r *sourceRecord) Brief() []byte {
+	if len(r.record.Value) < r.large {
+		return r.Payload()
+	}
+	at, ok := r.reader.Locate(r.record.Value)
+	if !ok {
+		return r.Payload()
+	}
+	r.scratch = appendBrief(r.scratch[:0], &r.record, at)
 	return append([]byte(nil), r.scratch...)
 }
 

@@ -375,3 +375,24 @@ func TestDeliveryGoesOnIfNoHashFits(t *testing.T) {
 	waittest.For(t, func() bool { return len(values(t, n.Topic(target).Partitions()...)) == 70 })
 	waittest.For(t, func() bool { return strings.Contains(n.log.String(), "than the java partitioner chooses") })
 }
+
+func TestLargeValuesAreReadAgainWhenTheyAreDue(t *testing.T) {
+	for _, codec := range []batch.Codec{batch.None, batch.Zstd} {
+		brokertest.Subtest(t, fmt.Sprint("codec ", codec), func(t testing.TB) {
+			n := startTopics(t)
+			var b batch.Builder
+			b.Reset(batch.Options{Codec: codec})
+			value := func(i int) string { return strings.Repeat(string(rune('a'+i)), 2000+i) }
+			for i, delay := range []string{"20s", "40s", "10s", "30s"} {
+				b.Append(0, []byte("k"), []byte(value(i)), batch.RecordHeader{Key: duetime.AfterHeader, Value: []byte(delay)})
+			}
+			sendBatch(t, n.Client, 0, &b)
+			n.want(4)
+			n.jump(15 * time.Second)
+			n.want(3, value(2))
+			n.deleteRecords(source, 1)
+			n.jump(time.Minute)
+			n.want(0, value(2), value(3), value(1))
+		})
+	}
+}

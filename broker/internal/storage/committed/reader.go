@@ -42,6 +42,7 @@ type Reader struct {
 	wanted  Span // empty if the batch is hidden
 	outcome Outcome
 	started bool
+	located int // the position in the batch behind the last field that Locate has found
 	records batch.Reader
 }
 
@@ -78,7 +79,7 @@ func (r *Reader) NextBatch() bool {
 	if r.err != nil || r.rest.Len() == 0 {
 		return false
 	}
-	r.entry, r.started = r.window.take(r.backward), false
+	r.entry, r.started, r.located = r.window.take(r.backward), false, 0
 	r.bytes += int64(r.entry.Size)
 	if err := batch.Verify(r.entry.stored); err != nil {
 		_ = r.log.Verify(r.entry.LastOffset, 1) // reports the damage
@@ -131,7 +132,7 @@ func (r *Reader) NextRecord(record *batch.Record) bool {
 }
 
 // Rewind makes NextRecord start again with the first record of the current batch.
-func (r *Reader) Rewind() { r.started = false }
+func (r *Reader) Rewind() { r.started, r.located = false, 0 }
 
 func (r *Reader) fail(err error) {
 	r.err = fmt.Errorf("the batch that ends at offset %d cannot be read: %w", r.entry.LastOffset, err)

@@ -70,10 +70,10 @@ func keepsItsNodes(d *draw) bool { return isCluster(d) && !slices.Contains(d.fau
 
 // thresholds returns the names that the broker passes to invariants.Threshold.
 func thresholds() []string {
-	return strings.Fields(`backup-merge backup-rewrite bulk-append coordinator-load copied-fetch fetch-ahead
-		follower-backlog full-sync group-compaction key-index large-sync loaded-share-fetch manifest-rewrite
-		offset-trust producer-snapshot raft-snapshot recovery-bound remote-metadata-pruning share-state-pruning
-		small-segment trim-budget`)
+	return strings.Fields(`backup-merge backup-rewrite bulk-append coordinator-load copied-fetch delayed-value
+		fetch-ahead follower-backlog full-sync group-compaction key-index large-sync loaded-share-fetch
+		manifest-rewrite offset-trust producer-snapshot raft-snapshot recovery-bound remote-metadata-pruning
+		share-state-pruning small-segment trim-budget`)
 }
 
 func (d *draw) drawThresholds(random *rand.Rand) {

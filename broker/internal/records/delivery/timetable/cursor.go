@@ -53,6 +53,8 @@ type Record interface {
 	Size() int
 	// Payload returns a copy of all that is needed to deliver the record.
 	Payload() []byte
+	// Brief is what the window holds. It may leave out a part of the payload, which the taker then has to read again.
+	Brief() []byte
 }
 
 // Step stands for the records below the offset End whose keys come before Mark. It has its own Rule, so that it stands

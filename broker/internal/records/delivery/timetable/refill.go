@@ -83,7 +83,7 @@ func (t *Table) place(b *block, key Key, r Record) {
 		t.leave(b, key)
 		return
 	}
-	t.window.push(Entry{key, r.Payload()})
+	t.window.push(Entry{key, r.Brief()})
 	if t.window.bytes > max(t.room(), t.kept+t.room()/4) {
 		t.evict()
 	}

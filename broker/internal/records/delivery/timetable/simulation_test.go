@@ -18,6 +18,7 @@ type record struct {
 func (r *record) Offset() int64   { return r.offset }
 func (r *record) Size() int       { return 500 * r.size } // makes blocks short
 func (r *record) Payload() []byte { return make([]byte, r.size) }
+func (r *record) Brief() []byte   { return r.Payload() }
 
 func (r *record) Due(rule Rule) int64 {
 	if r.own {
