@@ -16,8 +16,10 @@ import (
 
 	"gregor/cmd/gregor/internal/client/connect"
 	"gregor/cmd/gregor/internal/command/apply"
+	"gregor/cmd/gregor/internal/command/consume"
 	"gregor/cmd/gregor/internal/command/find"
 	"gregor/cmd/gregor/internal/command/kafkatools"
+	"gregor/cmd/gregor/internal/command/produce"
 	"gregor/cmd/gregor/internal/term/terminal"
 	"gregor/cmd/gregor/internal/term/usage"
 	"gregor/internal/files/ownership"
@@ -46,7 +48,7 @@ func main() {
 // run is the whole program. It returns the exit code: 0 for a clean end, 1 for an error, which was printed,
 // find.ExitNone for a search without a result, apply.ExitDiffers for a failed check, and exitWrongSetting for systemd.
 func run(args []string, s streams) int {
-	root := rootCommand(s)
+	root := rootFor(args, s)
 	root.SetArgs(args)
 	command, err := root.ExecuteContextC(connect.WithEnvironment(context.Background(), s.environ))
 	if err == nil {
@@ -73,7 +75,25 @@ func run(args []string, s streams) int {
 	return 1
 }
 
+// rootFor returns a tree that has the command of args. Scripts run produce and consume once for each record, and
+// building all other commands would take a fifth of that time.
+func rootFor(args []string, s streams) *cobra.Command {
+	alone := map[string]func(terminal.Streams) *cobra.Command{"produce": produce.Command, "consume": consume.Command}
+	if len(args) == 0 || alone[args[0]] == nil {
+		return rootCommand(s)
+	}
+	root := bareRoot(s)
+	root.AddCommand(alone[args[0]](s.terminal()))
+	return root
+}
+
 func rootCommand(s streams) *cobra.Command {
+	root := bareRoot(s)
+	addCommands(root, s)
+	return root
+}
+
+func bareRoot(s streams) *cobra.Command {
 	root := usage.Parent(&cobra.Command{
 		Use:   "gregor",
 		Short: "A Kafka broker in one binary",
@@ -92,7 +112,6 @@ func rootCommand(s streams) *cobra.Command {
 	root.SetErr(s.err)
 
 	root.CompletionOptions.HiddenDefaultCmd = true
-	addCommands(root, s)
 	return root
 }
 
