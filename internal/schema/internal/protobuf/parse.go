@@ -8,6 +8,7 @@ import (
 	"fmt"
 	"slices"
 	"strings"
+	"sync"
 
 	"github.com/bufbuild/protocompile"
 	"github.com/bufbuild/protocompile/linker"
@@ -36,6 +37,8 @@ const (
 type Schema struct {
 	file              protoreflect.FileDescriptor
 	types             resolver
+	shapes            sync.Map  // from a MessageDescriptor to its *shape
+	transcoders       sync.Pool // of *transcoder
 	serialized        string
 	plain, normalized [32]byte
 	indexes           Indexes

@@ -74,8 +74,16 @@ func (s *Schema) Decode(indexes []int, payload []byte, maxSize int) (text []byte
 }
 
 func (s *Schema) decode(descriptor protoreflect.MessageDescriptor, payload []byte, maxSize int) ([]byte, error) {
-	check := inspection{types: s.types, maxSize: maxSize}
-	if err := check.message(descriptor, payload, 0); err != nil {
+	if text, ok := s.transcode(descriptor, payload, maxSize); ok {
+		return text, nil
+	}
+	return s.decodeWithLibrary(&inspection{types: s.types, maxSize: maxSize}, descriptor, payload, 0)
+}
+
+func (s *Schema) decodeWithLibrary(
+	check *inspection, descriptor protoreflect.MessageDescriptor, payload []byte, depth int,
+) ([]byte, error) {
+	if err := check.message(descriptor, payload, depth); err != nil {
 		return nil, err
 	}
 	message := dynamicpb.NewMessage(descriptor)
