@@ -147,9 +147,6 @@ func (p *parser) rules(in place) *rules {
 		then:       p.child(in, "then"),
 		otherwise:  p.child(in, "else"),
 	}
-	for name := range r.required {
-		r.quoted += len(name)
-	}
 	r.pattern, _ = typed[string](p, in, "pattern", "a string")
 	r.unique, _ = typed[bool](p, in, "uniqueItems", "true or false")
 	if value, ok := object["multipleOf"]; ok {
@@ -184,7 +181,6 @@ func (r *rules) restrict(values []any) {
 		if r.enum == nil || r.enum[text] != 0 {
 			enum[text] = typeOf(value)
 			types |= enum[text]
-			r.quoted += 8 + len(text)
 		}
 	}
 	r.enum, r.types = enum, r.types&types
@@ -225,7 +221,8 @@ func (p *parser) bounds(in place) (bounds []bound) {
 		case number == nil:
 			p.fail(in.at, "%s must be a number in the range of a double, not %.40s", written, jsondoc.Print(value))
 		case types == numbers || keyword[:3] == "max" || number.Sign() > 0: // a minimum length of 0 excludes nothing
-			bounds = append(bounds, bound{keyword, types, number, fmt.Sprint(written, " ", value), exclusive})
+			rounded, _ := number.Float64()
+			bounds = append(bounds, bound{keyword, types, number, rounded, fmt.Sprint(written, " ", value), exclusive})
 		}
 	}
 	// In draft 4, the exclusive keywords are flags on the other two.

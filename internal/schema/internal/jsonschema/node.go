@@ -26,7 +26,6 @@ type rules struct {
 	bounds     []bound
 	multipleOf *big.Rat
 	pattern    string
-	quoted     int // the bytes of enum and required, which a failed validation prints
 
 	prefix []*node
 	items  *node
@@ -47,6 +46,7 @@ type bound struct {
 	keyword   string // exclusive bounds count as minimum and maximum
 	types     typeSet
 	value     *big.Rat
+	rounded   float64
 	text      string
 	exclusive bool
 }

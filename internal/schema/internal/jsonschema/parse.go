@@ -106,7 +106,7 @@ func (s *Schema) Fingerprint(normalize bool) [32]byte {
 	return s.plain
 }
 
-// Size estimates the bytes of memory of the subschemas, including their form in the validator.
+// Size estimates the bytes of memory of the subschemas.
 func (s *Schema) Size() int { return s.size }
 
 func (p *parser) spend(steps int) bool { return p.budget.Spend(steps) && p.err == nil }

@@ -2,8 +2,8 @@ package jsonschema
 
 import (
 	"bytes"
-	"encoding/json"
 	"encoding/json/jsontext"
+	"encoding/json/v2"
 	"fmt"
 
 	"gregor/internal/schema/internal/limit"
