@@ -27,6 +27,7 @@ type schemaExporter struct {
 type exportedSubject struct {
 	left    []int // the versions that have not been read
 	level   string
+	newest  schemaclient.Schema // in the registry
 	latest  schemaclient.Schema // of those that have been written
 	history []*schema.Schema    // likewise, oldest first
 }
@@ -86,8 +87,12 @@ func (e schemaExporter) readSubject(ctx context.Context, name string) error {
 		others.Level = ""
 		e.omit(fmt.Sprintf("%v of the subjects", others), name)
 	}
-	versions, err := e.registry.SubjectVersions(ctx, name)
-	e.subjects[name] = &exportedSubject{left: versions, level: rules.Level}
+	s := &exportedSubject{left: []int{1}, level: rules.Level}
+	e.subjects[name] = s
+	s.newest, err = e.registry.SchemaByVersion(ctx, name, schemaclient.Latest)
+	if err == nil && s.newest.Version > 1 { // most subjects have one version, and need no list
+		s.left, err = e.registry.SubjectVersions(ctx, name)
+	}
 	return err
 }
 
@@ -95,7 +100,10 @@ func (e schemaExporter) writeUpTo(ctx context.Context, name string, last int) er
 	for s := e.subjects[name]; s != nil && len(s.left) > 0 && s.left[0] <= last; {
 		number := s.left[0]
 		s.left = s.left[1:]
-		v, err := e.registry.SchemaByVersion(ctx, name, number)
+		v, err := s.newest, error(nil)
+		if number != v.Version {
+			v, err = e.registry.SchemaByVersion(ctx, name, number)
+		}
 		if err != nil {
 			return err
 		}
