@@ -28,10 +28,11 @@ func doubling(levels int, attributes string) string {
 			attributes+`},{"name":"b","type":"T{i-1}"`+attributes+`}]}`+attributes+`}`, ","))
 }
 
-// use parses a schema, and then decodes the payload, encodes the value or compares the schema with itself.
+// use parses a schema, and then decodes the payload, encodes the value or compares the schema with writer or itself.
 type use struct {
 	typ                  Type
 	text, payload, value string
+	writer               string
 	refs                 []Reference
 }
 
@@ -43,6 +44,8 @@ func (u use) run() error {
 		_, err = s.Decode(nil, []byte(u.payload), 1<<20)
 	case u.value != "":
 		_, err = s.Encode(nil, nil, []byte(u.value))
+	case u.writer != "":
+		_, err = s.CanRead(must(Parse(u.typ, u.writer, nil)), Options{})
 	default:
 		_, err = s.CanRead(s, Options{})
 	}
@@ -64,13 +67,14 @@ func TestCostlyInputIsRefused(t *testing.T) {
 		"deep reference": {text: `"int"`, refs: []Reference{{"a", nest(201, "[", "", "]")}}},
 		"deep value":     {typ: JSON, text: `{}`, value: nest(201, "[", "", "]")},
 
-		"Avro name":        {text: `{"type":"fixed","size":1,"name":"F","namespace":"` + long + `"}`},
-		"Avro equal names": {text: `[` + series(2000, `{"type":"fixed","size":1,"name":"n{i}.F"}`, ",") + `]`},
-		"Avro nulls":       {text: `{"type":"array","items":"null"}`, payload: "\xfe\xff\xff\xff\xff\x7f\x00"},
-		"Avro endless":     {text: withField(`"R"`), payload: "x"},
-		"Avro doubling":    {text: doubling(50, ``), payload: "x"},
-		"Avro defaults":    {text: doubling(24, `,"default":{}`)},
-		"Avro reference":   {text: `"R"`, refs: []Reference{{"R", doubling(24, `,"default":{}`)}}},
+		"Avro name": {text: `{"type":"fixed","size":1,"name":"F","namespace":"` + long + `"}`},
+		"Avro equal names": {text: `[` + series(2000, `{"type":"fixed","size":1,"name":"n{i}.F"}`, ",") + `]`,
+			writer: `[` + series(2000, `{"type":"fixed","size":1,"name":"m{i}.F"}`, ",") + `]`},
+		"Avro nulls":     {text: `{"type":"array","items":"null"}`, payload: "\xfe\xff\xff\xff\xff\x7f\x00"},
+		"Avro endless":   {text: withField(`"R"`), payload: "x"},
+		"Avro doubling":  {text: doubling(50, ``), payload: "x"},
+		"Avro defaults":  {text: doubling(24, `,"default":{}`)},
+		"Avro reference": {text: `"R"`, refs: []Reference{{"R", doubling(24, `,"default":{}`)}}},
 		"Avro many omitted": {text: `{"type":"array","items":` + withField(`"string","default":"`+long+`"`) + `}`,
 			value: `[` + series(2000, `{}`, ",") + `]`},
 		"Avro backtracking": {text: withField(`["null","R",{"type":"record","name":"S","fields":[{"name":"a","type":["R","S"]}]}]`),

@@ -57,7 +57,16 @@ type format interface {
 
 // Parse parses a schema. refs holds its direct and indirect references, each after those that it needs. If a name occurs
 // more than once, the last text counts. A Protobuf schema is the text of a .proto file or a FileDescriptorProto in base64.
-func Parse(t Type, text string, refs []Reference) (_ *Schema, err error) {
+func Parse(t Type, text string, refs []Reference) (*Schema, error) {
+	return parseSchema(t, text, refs, false)
+}
+
+// ParseAgain is Parse for what that has accepted before. It is cheaper, because it may leave out the checks.
+func ParseAgain(t Type, text string, refs []Reference) (*Schema, error) {
+	return parseSchema(t, text, refs, true)
+}
+
+func parseSchema(t Type, text string, refs []Reference, known bool) (_ *Schema, err error) {
 	defer contain(&err)
 	text = textfile.TrimMark(text)
 	var names []string
@@ -77,7 +86,7 @@ func Parse(t Type, text string, refs []Reference) (_ *Schema, err error) {
 	}
 	switch s.typ {
 	case Avro:
-		s.parsed, s.text, err = avro.Parse(text, names, texts)
+		s.parsed, s.text, err = avro.Parse(text, names, texts, known)
 	case Protobuf:
 		s.parsed, s.text, err = protobuf.Parse(text, texts)
 	case JSON:
@@ -123,7 +132,7 @@ func (s *Schema) Size() int {
 	size := 8<<10 + 48*s.size
 	switch parsed := s.parsed.(type) {
 	case *avro.Schema:
-		size += 32 * s.size
+		size = 1<<10 + 2*s.size + parsed.Size()
 	case *jsonschema.Schema:
 		size = max(size, parsed.Size())
 	}

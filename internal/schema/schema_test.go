@@ -154,3 +154,15 @@ func TestReferences(t *testing.T) {
 		}
 	}
 }
+
+func TestParseAgainGivesTheSameSchemaForLess(t *testing.T) {
+	text := record(series(300, `{"name":"f{i}","type":["null","string"],"default":null}`, ","))
+	first, again := parse(t, Avro, text), must(ParseAgain(Avro, text, nil))
+	if first.Fingerprint(false) != again.Fingerprint(false) || first.Size() != again.Size() {
+		t.Error("the schemas differ")
+	}
+	// The registry keeps parsed schemas in 32 MiB, and a transitive check needs all versions of a subject.
+	if first.Size() > 12*len(text) {
+		t.Errorf("a text of %d bytes counts as %d", len(text), first.Size())
+	}
+}

@@ -72,7 +72,8 @@ func (c *Candidate) Parse() error {
 		return nil
 	}
 	return c.comparer.inTurn(c.ctx, func() (err error) {
-		if c.parsed, c.imports, err = c.comparer.parse(c.ctx, c.state, c.Context, &c.Content); err == nil {
+		c.parsed, c.imports, err = c.comparer.parse(c.ctx, c.state, c.Context, &c.Content, schema.Parse)
+		if err == nil {
 			c.Text, c.fingerprints = c.parsed.Text(), fingerprintsOf(c.parsed)
 		}
 		return err

@@ -122,8 +122,13 @@ func (c *Comparer) parseStored(ctx context.Context, state *model.State, s *model
 	if parsed, ok := c.parsed.Get(key); ok {
 		return parsed, nil
 	}
-	parsed, _, err := c.parse(ctx, state, s.Context, &s.Content)
+	parser := schema.Parse
+	if s.Parses.Load() {
+		parser = schema.ParseAgain
+	}
+	parsed, _, err := c.parse(ctx, state, s.Context, &s.Content, parser)
 	if err == nil {
+		s.Parses.Store(true)
 		c.parsed.Put(key, parsed, int64(parsed.Size()))
 	}
 	return parsed, err
@@ -132,6 +137,7 @@ func (c *Comparer) parseStored(ctx context.Context, state *model.State, s *model
 // parse also returns the versions that a schema imports, directly or not.
 func (c *Comparer) parse(
 	ctx context.Context, state *model.State, schemaContext string, content *model.Content,
+	parser func(schema.Type, string, []schema.Reference) (*schema.Schema, error),
 ) (*schema.Schema, []*model.Version, error) {
 	r := resolver{state: state, seen: map[model.Reference]bool{}}
 	if err := r.add(schemaContext, content); err != nil {
@@ -146,7 +152,7 @@ func (c *Comparer) parse(
 	if size > freeText && !lease.Grow(ctx, parserCost*int64(size)) {
 		return nil, nil, ctx.Err()
 	}
-	parsed, err := schema.Parse(schema.Type(content.Type), content.Text, r.texts)
+	parsed, err := parser(schema.Type(content.Type), content.Text, r.texts)
 	switch {
 	case errors.Is(err, schema.ErrTooLarge):
 		return nil, nil, model.TooLarge.Errorf("%v", err)

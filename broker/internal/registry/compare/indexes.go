@@ -120,7 +120,7 @@ func (c *Comparer) Indexes(ctx context.Context, state *model.State, s *model.Sch
 	}
 	_ = c.inTurn(ctx, func() error { // a schema that does not parse has no indexes
 		// The cache is left to the schemas that clients use.
-		parsed, _, err := c.parse(ctx, state, s.Context, &s.Content)
+		parsed, _, err := c.parse(ctx, state, s.Context, &s.Content, schema.Parse)
 		if err == nil {
 			indexes = parsed.Indexes()
 		}

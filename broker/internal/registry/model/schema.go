@@ -90,6 +90,8 @@ type Schema struct {
 	SentWithMapsFirst atomic.Bool
 	// WellSpelled says that the text of an Avro schema was checked, and can be served as it is.
 	WellSpelled atomic.Bool
+	// Parses says that the parser has accepted the text, so that it need not check it again.
+	Parses atomic.Bool
 
 	storesGUID bool       // its records have the field md5
 	words      uint64     // see hashWords

@@ -5,20 +5,18 @@ import (
 	"math/big"
 	"strings"
 
-	"github.com/twmb/avro"
-
 	"gregor/internal/schema/internal/jsondoc"
 )
 
 // maxDigits limits the decimals that are converted, which takes more than linear time.
 const maxDigits = 1000
 
-// decimalOf returns a precision of 0 unless t is a valid decimal.
-func decimalOf(t *avro.SchemaNode) (precision, scale int) {
-	p, _ := t.Props["precision"].(int64)
-	s, isNumber := t.Props["scale"].(int64)
-	fits := t.Type == "bytes" || t.Type == "fixed" && float64(p) <= (8*float64(t.Size)-1)*math.Log10(2)
-	if t.Props[hiddenLogical] != `"decimal"` || !fits || !isNumber && t.Props["scale"] != nil || s < 0 || s > min(p, maxDigits) {
+// decimalOf returns a precision of 0 unless the attributes of n make a valid decimal.
+func decimalOf(n *node, attributes map[string]any) (precision, scale int) {
+	p, _ := integerOf(attributes["precision"])
+	s, isNumber := integerOf(attributes["scale"])
+	fits := n.kind == "bytes" || (n.kind == "fixed" && float64(p) <= (8*float64(n.size)-1)*math.Log10(2))
+	if !fits || (!isNumber && attributes["scale"] != nil) || s < 0 || s > min(p, maxDigits) {
 		return 0, 0
 	}
 	return int(min(p, maxDigits)), int(s)

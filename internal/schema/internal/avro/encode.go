@@ -222,7 +222,7 @@ func (e *encoder) record(n *node, object map[string]any, depth int) *mismatch {
 	inDefault := e.inDefault
 	e.budget.Spend(len(object))
 	for key := range object {
-		if !inDefault && (len(key) > limit.Name || !n.fieldNames[key]) {
+		if !inDefault && (len(key) > limit.Name || !n.hasField(key)) {
 			return &mismatch{path: []string{key}, reason: "the schema has no such field"}
 		}
 	}

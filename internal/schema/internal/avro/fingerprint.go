@@ -1,12 +1,12 @@
 package avro
 
 import (
-	"cmp"
 	"crypto/sha256"
+	"encoding/binary"
 	"fmt"
 	"slices"
 
-	"github.com/twmb/avro"
+	"gregor/internal/schema/internal/jsondoc"
 )
 
 // Fingerprint covers all that the schema says, including the defaults, documentation and logical types that Avro's
@@ -18,43 +18,57 @@ func (s *Schema) Fingerprint(normalize bool) [32]byte {
 	return s.plain
 }
 
-// fingerprint also reports whether all aliases were in order.
-func (s *Schema) fingerprint(tree *avro.SchemaNode, normalize bool) (_ [32]byte, sorted bool) {
-	sorted = true
-	digest := sha256.New()
-	attributes := func(doc, namespace string, aliases []string, properties map[string]any) {
-		var names []string
-		for _, alias := range aliases {
-			names = append(names, qualify(namespace, alias))
-		}
-		sorted = sorted && slices.IsSorted(names)
-		if normalize {
-			slices.Sort(names)
-		}
-		fmt.Fprintf(digest, "%q%q", doc, names)
-		if len(properties) > 0 {
-			fmt.Fprintf(digest, "%#v", properties) // fmt sorts the keys of maps
+// fingerprints collects what a schema says, in the order in which it is linked.
+type fingerprints struct {
+	text     []byte
+	unsorted []byte // the lists of aliases that are out of order, with their positions in text
+	keys     []string
+}
+
+func (f *fingerprints) add(words ...string) {
+	for _, word := range words {
+		f.text = appendWord(f.text, word)
+	}
+}
+
+func appendWord(b []byte, word string) []byte {
+	return append(binary.AppendUvarint(b, uint64(len(word))), word...)
+}
+
+// addAttributes adds the aliases, and all other attributes but those that the caller adds itself.
+func (f *fingerprints) addAttributes(attributes map[string]any, aliases []string, covered ...string) {
+	if !slices.IsSorted(aliases) {
+		f.unsorted = fmt.Appendf(f.unsorted, "%d%q", len(f.text), aliases)
+		aliases = slices.Sorted(slices.Values(aliases))
+	}
+	for _, alias := range aliases {
+		f.add("aliases", alias)
+	}
+	f.keys = f.keys[:0]
+	for key, value := range attributes {
+		isDefault := (key == "doc" && value == "") || (key == "order" && value == "ascending")
+		if !isDefault && key != "aliases" && !slices.Contains(covered, key) {
+			f.keys = append(f.keys, key)
 		}
 	}
-	var walk func(t *avro.SchemaNode, namespace string)
-	walk = func(t *avro.SchemaNode, namespace string) {
-		kind, name := t.Type, t.Name
-		if n := s.referent(t, namespace); n != nil {
-			kind = n.name
-		} else if isDefinition(t) {
-			name, namespace = qualify(t.Namespace, t.Name), scope(t)
+	slices.Sort(f.keys)
+	for _, key := range f.keys {
+		value := attributes[key]
+		if h, ok := value.(hidden); ok {
+			value = h.value
 		}
-		fmt.Fprintf(digest, "(%q%q%q%q%d", kind, name, t.Symbols, t.EnumDefault, t.Size)
-		attributes(t.Doc, namespace, t.Aliases, t.Props)
-		for _, f := range t.Fields {
-			fmt.Fprintf(digest, "%q%q", f.Name, cmp.Or(f.Order, "ascending"))
-			attributes(f.Doc, "", f.Aliases, f.Props)
+		if text, ok := value.(string); ok {
+			f.add("string", key, text)
+		} else {
+			f.add("value", key, jsondoc.Print(value))
 		}
-		for _, part := range parts(t) {
-			walk(part, namespace)
-		}
-		fmt.Fprint(digest, ")")
 	}
-	walk(tree, "")
-	return [32]byte(digest.Sum(nil)), sorted
+}
+
+func (f *fingerprints) sums() (plain, normalized [32]byte) {
+	normalized = sha256.Sum256(f.text)
+	if len(f.unsorted) == 0 {
+		return normalized, normalized
+	}
+	return sha256.Sum256(append(normalized[:], f.unsorted...)), normalized
 }

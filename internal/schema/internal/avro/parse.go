@@ -3,7 +3,6 @@ package avro
 import (
 	"fmt"
 	"strconv"
-	"sync"
 
 	"github.com/twmb/avro"
 
@@ -13,8 +12,8 @@ import (
 
 // Schema is a parsed Avro schema.
 type Schema struct {
-	compiled          func() (*avro.Schema, error) // only comparisons need it
-	texts             []string                     // the references, and then the schema
+	size              int      // of the nodes, in bytes
+	texts             []string // the references, and then the schema
 	root              *node
 	named             map[string]*node
 	plain, normalized [32]byte
@@ -22,8 +21,9 @@ type Schema struct {
 }
 
 // Parse parses text. names lists the keys of refs, each after those that it needs. It also returns the text to store.
-func Parse(text string, names []string, refs map[string]string) (*Schema, string, error) {
-	var a adapter
+// known says that it has accepted the same before, which spares most of its cost.
+func Parse(text string, names []string, refs map[string]string, known bool) (*Schema, string, error) {
+	a := adapter{known: known}
 	s, text, err := a.parse(text, names, refs)
 	if err != nil || !a.misspelled {
 		return s, text, err
@@ -32,8 +32,11 @@ func Parse(text string, names []string, refs map[string]string) (*Schema, string
 	if err != nil || len(printed) > limit.Size {
 		return s, text, nil // the text may be stored already, and must stay readable
 	}
-	return new(adapter).parse(printed, names, refs)
+	return (&adapter{known: known}).parse(printed, names, refs)
 }
+
+// Size estimates the bytes of memory that s holds besides its texts.
+func (s *Schema) Size() int { return s.size }
 
 func (a *adapter) parse(text string, names []string, refs map[string]string) (*Schema, string, error) {
 	var documents []any
@@ -59,7 +62,7 @@ func (a *adapter) parse(text string, names []string, refs map[string]string) (*S
 	text = stripComments(text)
 	texts = append(texts, text)
 	if !a.repeats {
-		s, err := build(append(documents, document), texts)
+		s, err := a.build(append(documents, document), texts)
 		return s, text, err
 	}
 	resolved, err := readSource(texts).resolve()
@@ -72,45 +75,31 @@ func (a *adapter) parse(text string, names []string, refs map[string]string) (*S
 	if len(refs) == 0 {
 		text = resolved // few parsers besides Java's accept a repeated definition
 	}
-	s, err := build([]any{document}, texts)
+	s, err := a.build([]any{document}, texts)
 	return s, text, err
 }
 
-func build(documents []any, texts []string) (*Schema, error) {
-	compiled, err := compile(documents)
-	if err != nil {
-		return nil, err
+func (a *adapter) build(documents []any, texts []string) (*Schema, error) {
+	if !a.known {
+		if err := validate(documents); err != nil {
+			return nil, err
+		}
 	}
-	tree := compiled.Root()
-	s := &Schema{texts: texts, named: map[string]*node{}}
-	s.declare(tree)
-	s.root = s.link(tree, "")
-	var sorted bool
-	s.plain, sorted = s.fingerprint(tree, false)
-	s.normalized = s.plain
-	if !sorted {
-		s.normalized, _ = s.fingerprint(tree, true)
-	}
-	s.compiled = sync.OnceValues(func() (*avro.Schema, error) { return s.forComparison(tree) })
-	return s, s.checkDefaults()
+	return link(documents, texts)
 }
 
-// compile compiles the last document, which may use the types of the others. They are parsed together as the fields of
-// one record, because the library's SchemaCache parses a reference again for each schema that depends on it.
-func compile(documents []any) (*avro.Schema, error) {
-	if len(documents) == 1 {
-		return avro.Parse(jsondoc.Print(documents[0]), anyNames())
+// validate has the library check the last document, which may use the types of the others. They are parsed together as
+// the fields of one record, because its SchemaCache parses a reference again for each schema that depends on it.
+func validate(documents []any) error {
+	whole := documents[0]
+	if len(documents) > 1 {
+		var fields []any
+		for i, document := range documents {
+			fields = append(fields, map[string]any{"name": "schema" + strconv.Itoa(i+1), "type": document})
+		}
+		whole = map[string]any{"type": "record", "name": "(references)", "fields": fields}
 	}
-	var fields []any
-	for i, document := range documents {
-		fields = append(fields, map[string]any{"name": "schema" + strconv.Itoa(i+1), "type": document})
-	}
-	all, err := avro.Parse(jsondoc.Print(map[string]any{"type": "record", "name": "(references)", "fields": fields}), anyNames())
-	if err != nil {
-		return nil, err
-	}
-	return all.Root().Fields[len(fields)-1].Type.Schema(anyNames())
+	// The names are left to read, which does not check namespaces: older versions of Java's library allow hyphens there.
+	_, err := avro.Parse(jsondoc.Print(whole), avro.WithLaxNames(nil))
+	return err
 }
-
-// anyNames leaves the names to read, which does not check namespaces: older versions of Java's library allow hyphens there.
-func anyNames() avro.SchemaOpt { return avro.WithLaxNames(nil) }

@@ -12,15 +12,31 @@ import (
 	"gregor/internal/schema/internal/limit"
 )
 
-// The library gets defaults and logical types only as these extra properties. It would expand defaults without a limit,
+// Defaults and logical types are hidden from the library in these extra properties. It would expand defaults without a limit,
 // and refuse invalid defaults and decimals, which Java's library ignores and real schemas have.
 const (
-	hiddenDefault = "hidden default" // as JSON text
+	hiddenDefault = "hidden default"
 	hiddenLogical = "hidden logicalType"
 )
 
+// hidden is the value of an attribute that the library does not get to see.
+type hidden struct{ value any }
+
+// MarshalJSON implements json.Marshaler.
+func (hidden) MarshalJSON() ([]byte, error) { return []byte("0"), nil }
+
+// logicalOf returns the logical type among adapted attributes, or "".
+func logicalOf(attributes map[string]any) string {
+	h, _ := attributes[hiddenLogical].(hidden)
+	logical, _ := h.value.(string)
+	return logical
+}
+
 // stripComments removes the comments that Java's parser allows in a schema, and the parsers of other clients do not.
 func stripComments(text string) string {
+	if !strings.Contains(text, "/") {
+		return text
+	}
 	var kept strings.Builder
 	start, inString := 0, false
 	for i := 0; i < len(text)-1; i++ {
@@ -55,6 +71,7 @@ func (a *adapter) read(text string) (any, error) {
 }
 
 type adapter struct {
+	known      bool // the library has accepted the schema before
 	defined    map[string]bool
 	repeats    bool // a name has several definitions, which the library refuses
 	misspelled bool // the last text has a spelling that Java refuses
@@ -107,7 +124,7 @@ func hideUnused(object map[string]any, kind string) {
 // markFractions keeps a decimal with the scale 2.0 apart from one with 2. Java reads the first as plain bytes.
 func markFractions(object map[string]any) {
 	for _, key := range []string{"precision", "scale"} {
-		if object[hiddenLogical] == `"decimal"` && isFraction(object[key]) {
+		if logicalOf(object) == "decimal" && isFraction(object[key]) {
 			object["hidden fraction in "+key] = true
 		}
 	}
@@ -116,7 +133,7 @@ func markFractions(object map[string]any) {
 func hide(object map[string]any, key, property string) {
 	delete(object, property)
 	if value, ok := object[key]; ok {
-		object[property] = jsondoc.Print(jsondoc.CanonicalNumbers(value))
+		object[property] = hidden{jsondoc.CanonicalNumbers(value)}
 		delete(object, key)
 	}
 }

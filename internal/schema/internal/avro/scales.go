@@ -3,7 +3,6 @@ package avro
 import (
 	"cmp"
 	"fmt"
-	"slices"
 
 	"gregor/internal/schema/internal/limit"
 )
@@ -43,14 +42,9 @@ func (c *scaleCheck) compare(n, old *node, place string, depth int) {
 	case n.kind == "record" && !c.seen[[2]*node{n, old}]:
 		c.seen[[2]*node{n, old}] = true
 		for _, f := range n.fields {
-			same := func(other field) bool { return other.name == f.name || slices.Contains(f.aliases, other.name) }
-			if i := slices.IndexFunc(old.fields, same); i >= 0 {
-				c.compare(f.typ, old.fields[i].typ, "field "+n.name+"."+f.name, depth+1)
+			if written, _ := old.fieldFor(&f); written != nil {
+				c.compare(f.typ, written.typ, "field "+n.name+"."+f.name, depth+1)
 			}
 		}
 	}
-}
-
-func (n *node) hasAlias(name string) bool {
-	return slices.ContainsFunc(n.aliases, func(alias string) bool { return qualify("", alias) == name })
 }

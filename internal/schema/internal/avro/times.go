@@ -4,8 +4,6 @@ import (
 	"math/big"
 	"strings"
 	"time"
-
-	"github.com/twmb/avro"
 )
 
 const day = 24 * time.Hour
@@ -16,10 +14,8 @@ type timeType struct {
 	unit time.Duration
 }
 
-func timeTypeOf(t *avro.SchemaNode) timeType {
-	quoted, _ := t.Props[hiddenLogical].(string)
-	logical := strings.Trim(quoted, `"`)
-	switch t.Type + " " + logical {
+func timeTypeOf(kind, logical string) timeType {
+	switch kind + " " + logical {
 	case "int date":
 		return timeType{"date", day}
 	case "int time-millis", "long timestamp-millis", "long local-timestamp-millis":

@@ -62,6 +62,9 @@ func ParseVerbatim(text string) (value any, err error) {
 
 // Print returns a value from Parse as compact JSON with sorted keys.
 func Print(value any) string {
+	if value == nil { // the usual default of a field
+		return "null"
+	}
 	var text strings.Builder
 	encoder := json.NewEncoder(&text)
 	encoder.SetEscapeHTML(false)
