@@ -263,6 +263,16 @@ func (l *Log) endSync(t commit.Target, err error) bool {
 	return l.raiseDurable(l.closeGaps(end))
 }
 
+// LeftUnsynced returns the bytes that no sync has begun on, and that flush.messages leaves to the page cache.
+func (l *Log) LeftUnsynced() int64 {
+	l.flush.Lock()
+	defer l.flush.Unlock()
+	if l.cfg.Load().FlushMessages == 1 {
+		return 0
+	}
+	return l.written.Load() - l.flush.collected
+}
+
 func (l *Log) unsynced() bool {
 	l.flush.Lock()
 	defer l.flush.Unlock()

@@ -86,7 +86,7 @@ type futureDir struct {
 // directory and its lock, it only undoes interrupted renames.
 func claim(opts Options) (*Dir, error) {
 	d := &Dir{opts: opts.withDefaults(), stop: make(chan struct{})}
-	for _, t := range []*trigger{&d.moved, &d.highMoved, &d.grown.due} {
+	for _, t := range []*trigger{&d.moved, &d.highMoved, &d.grown.due, &d.grown.renewed} {
 		t.wake = make(chan struct{}, 1)
 	}
 	d.SetParallel(d.opts.Parallel)
@@ -216,6 +216,7 @@ func (d *Dir) openLogs() error {
 	}
 	d.running.Go(d.runCheckpoints)
 	d.running.Go(d.runRenewals)
+	d.running.Go(d.runLateSyncs)
 	d.running.Go(d.runRemovals)
 	if !d.clean {
 		d.running.Go(d.checkTxnIndexes)

@@ -24,12 +24,15 @@ const (
 	minHintBytes = 512 << 10
 	// hintPause separates the hints of two logs, so that they take few of the disk's operations.
 	hintPause = 10 * time.Millisecond
+	// syncDelay leaves a burst into logs that do not sync to the page cache, which is what they have asked for.
+	syncDelay = 10 * time.Second
 )
 
 // growth counts the bytes that a directory has taken since its last renewal.
 type growth struct {
-	bytes atomic.Int64
-	due   trigger
+	bytes   atomic.Int64
+	due     trigger
+	renewed trigger
 }
 
 // appended is called by the logs.
@@ -52,7 +55,8 @@ func (d *Dir) runRenewals() {
 		d.grown.bytes.Store(min(d.opts.renewalBytes-int64(len(partitions))*bytesPerCheckpointEntry, 0))
 		d.grown.due.armed.Store(false)
 		d.retryCheckpoints(d.checkpointOne(recoveryPoints))
-		for _, l := range dueForHints(partitions, d.opts.renewalBytes) {
+		d.grown.renewed.set()
+		for _, l := range mostLagging(partitions, (*log.Log).HintsLag, d.opts.renewalBytes) {
 			l.SaveHints()
 			if !d.sleep(hintPause) {
 				return
@@ -64,8 +68,34 @@ func (d *Dir) runRenewals() {
 	}
 }
 
-// dueForHints returns the logs whose hints lag most, as many as bring the sum of the others below limit.
-func dueForHints(partitions []*Partition, limit int64) (due []*log.Log) {
+// runLateSyncs moves the recovery points of logs that do not sync their appends. Otherwise a start would read their
+// whole active segments. It syncs one log at a time, so that the disk's queue stays short.
+func (d *Dir) runLateSyncs() {
+	for {
+		select {
+		case <-d.stop:
+			return
+		case <-d.grown.renewed.wake:
+		}
+		if !d.sleep(syncDelay) {
+			return
+		}
+		d.grown.renewed.armed.Store(false)
+		due := mostLagging(d.Partitions(), (*log.Log).LeftUnsynced, d.opts.renewalBytes/4)
+		for _, l := range due {
+			_ = l.Flush() // a log reports by itself that it went offline
+			if !d.sleep(hintPause) {
+				return
+			}
+		}
+		if len(due) > 0 {
+			d.retryCheckpoints(d.checkpointOne(recoveryPoints))
+		}
+	}
+}
+
+// mostLagging returns the logs with the largest lag, as many as bring the sum of the others below limit.
+func mostLagging(partitions []*Partition, lagOf func(*log.Log) int64, limit int64) (due []*log.Log) {
 	type lag struct {
 		log   *log.Log
 		bytes int64
@@ -74,7 +104,7 @@ func dueForHints(partitions []*Partition, limit int64) (due []*log.Log) {
 	var sum int64
 	for _, p := range partitions {
 		if l := p.Log(); l != nil {
-			lags = append(lags, lag{l, l.HintsLag()})
+			lags = append(lags, lag{l, lagOf(l)})
 			sum += lags[len(lags)-1].bytes
 		}
 	}
