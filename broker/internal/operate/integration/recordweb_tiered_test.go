@@ -76,6 +76,7 @@ func TestSmallRemoteBatchesAreReadBackwardAboutOnce(t *testing.T) {
 			kafkatest.WantCode(t, "Produce", client.Produce("t", 0, stored).ErrorCode, nil)
 		}
 		tieredtest.Roll(b, "t")
+		tieredtest.Produce(b, "t", 1) // the last segment stays until a record follows it
 		tieredtest.AwaitLocalStart(b, "t", count)
 
 		l, gets := &countedLog{Log: wholelog.Searching(t.Context(), b.Partition("t", 0))}, store.Calls(memstore.Get)
