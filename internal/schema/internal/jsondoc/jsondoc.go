@@ -1,10 +1,13 @@
 package jsondoc
 
 import (
+	"bytes"
 	"cmp"
 	"encoding/json"
+	"encoding/json/jsontext"
 	"errors"
 	"fmt"
+	"io"
 	"strings"
 
 	"gregor/internal/schema/internal/limit"
@@ -45,12 +48,12 @@ func ParseVerbatim(text string) (value any, err error) {
 	if err := CheckShape(text); err != nil {
 		return nil, err
 	}
-	decoder := json.NewDecoder(strings.NewReader(text))
-	decoder.UseNumber()
-	if err := decoder.Decode(&value); err != nil {
-		if syntax, ok := errors.AsType[*json.SyntaxError](err); ok {
-			line := 1 + strings.Count(text[:min(int(syntax.Offset), len(text))], "\n")
-			return nil, fmt.Errorf("invalid JSON in line %d: %w", line, err)
+	decoder := jsontext.NewDecoder(bytes.NewBufferString(text),
+		jsontext.AllowDuplicateNames(true), jsontext.AllowInvalidUTF8(true))
+	if value, err = readValue(decoder); err != nil {
+		if syntax, ok := errors.AsType[*jsontext.SyntacticError](err); ok && !errors.Is(err, io.ErrUnexpectedEOF) {
+			line := 1 + strings.Count(text[:min(int(syntax.ByteOffset), len(text))], "\n")
+			return nil, fmt.Errorf("invalid JSON in line %d: %w", line, syntax.Err)
 		}
 		return nil, errors.New("invalid JSON: the text ends before the value is complete")
 	}
@@ -58,6 +61,47 @@ func ParseVerbatim(text string) (value any, err error) {
 		return nil, fmt.Errorf("invalid JSON: %.20q follows the value", rest)
 	}
 	return value, nil
+}
+
+// readValue goes by tokens, because package json takes several times as long once it has to keep numbers as text.
+func readValue(d *jsontext.Decoder) (any, error) {
+	token, err := d.ReadToken()
+	switch token.Kind() {
+	case '"':
+		return token.String(), nil
+	case '0':
+		return json.Number(token.String()), nil
+	case 't', 'f':
+		return token.Bool(), nil
+	case '[':
+		items := []any{}
+		for d.PeekKind() != ']' {
+			item, err := readValue(d)
+			if err != nil {
+				return nil, err
+			}
+			items = append(items, item)
+		}
+		_, err = d.ReadToken()
+		return items, err
+	case '{':
+		return readMembers(d)
+	}
+	return nil, err
+}
+
+func readMembers(d *jsontext.Decoder) (map[string]any, error) {
+	members := map[string]any{}
+	for {
+		token, err := d.ReadToken()
+		if err != nil || token.Kind() == '}' {
+			return members, err
+		}
+		name := token.String() // the next read voids the token
+		if members[name], err = readValue(d); err != nil {
+			return nil, err
+		}
+	}
 }
 
 // Print returns a value from Parse as compact JSON with sorted keys.
