@@ -1,6 +1,6 @@
 # gregor beside Apache Kafka on this machine, see compat/bench/README.md. The root Makefile includes this file.
 # BENCH holds flags, for example: make bench BENCH="-quick -target gregor -run produce"
-.PHONY: bench bench-quick bench-manual bench-summary bench-steady bench-growth bench-test
+.PHONY: bench bench-quick bench-manual bench-summary bench-steady bench-features bench-growth bench-test
 BENCH ?=
 RUN_BENCH = cd compat/bench && go build -o ../../bin/bench . && exec ../../bin/bench
 
@@ -19,6 +19,9 @@ bench-summary: ## Measure a longer table of single workloads, into bin/
 
 bench-steady: ## Add the steady load and the chart to the results of bench-summary
 	$(RUN_BENCH) -suite steady -merge -save ../../bin/benchmark.json -summary ../../bin $(BENCH)
+
+bench-features: ## Time searches, schemas, queues and the commands, each against a baseline
+	$(RUN_BENCH) -suite features $(BENCH)
 
 bench-growth: ## Check that one change costs the same beside ten times as many topics, groups, users and so on
 	@cd compat/bench && go build -o ../../bin/growth ./growth && exec ../../bin/growth $(BENCH)

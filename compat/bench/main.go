@@ -1,6 +1,7 @@
 package main
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"flag"
@@ -16,6 +17,7 @@ import (
 	"time"
 
 	"gregor/compat/bench/internal/steady"
+	"gregor/compat/bench/internal/tiered"
 	"gregor/compat/bench/internal/volume"
 	"gregor/compat/bench/report"
 	"gregor/compat/bench/target"
@@ -24,9 +26,12 @@ import (
 
 func main() {
 	var err error
-	if len(os.Args) > 1 && os.Args[1] == volume.Command {
+	switch {
+	case len(os.Args) > 1 && os.Args[1] == volume.Command:
 		err = volume.Serve(os.Args[2:])
-	} else {
+	case len(os.Args) == 3 && os.Args[1] == tiered.SinkCommand:
+		err = tiered.ServeSink(os.Args[2])
+	default:
 		ctx, cancel := signal.NotifyContext(context.Background(), os.Interrupt, syscall.SIGTERM)
 		err = run(ctx, os.Args[1:])
 		cancel()
@@ -57,7 +62,10 @@ type options struct {
 	set     []string
 	keeper  string // folder of the Kafka whose ZooKeeper is used
 
-	suite   []string      // names of workloads; nil: all
+	suite   suite
+	scale   float64
+	rate    float64 // MB/s; 0: each workload's own
+	peerDir string
 	warm    time.Duration // bound of a JVM's warm-up
 	window  time.Duration
 	save    string
@@ -75,7 +83,7 @@ type options struct {
 
 	clusterRounds int
 	zooKeeper     bool          // three gregors use ZooKeeper, and not the built-in quorum
-	duration      time.Duration // of work.FullLoad; 0 leaves it out
+	duration      time.Duration // 0 leaves out work.FullLoad
 }
 
 func parse(args []string) (*options, error) {
@@ -83,8 +91,10 @@ func parse(args []string) (*options, error) {
 	fs := flag.NewFlagSet("bench", flag.ContinueOnError)
 	targets := fs.String("target", strings.Join([]string{report.Gregor, report.KafkaSynced, report.KafkaDefault, report.KafkaOld}, ","), "brokers to measure, in this order in each round")
 	pattern := fs.String("run", ".", "only workloads that match this regular expression; see README.md for their names")
-	fs.IntVar(&o.rounds, "rounds", 0, "rounds of each workload (default 3; 1 with -quick or -suite headline, and on a cluster outside the summary)")
-	fs.DurationVar(&o.duration, "duration", 0, "how long the workload "+work.FullLoad+" lasts; without this flag it is left out")
+	fs.IntVar(&o.rounds, "rounds", 0, "rounds of each workload (default: 3, or the suite's number; "+
+		"1 with -quick, and on a cluster outside the summary)")
+	fs.DurationVar(&o.duration, "duration", 0, "how long the workload "+work.FullLoad+" lasts, "+
+		"which is left out without this flag, and each load of -suite backup (default 20s)")
 	fs.BoolVar(&o.zooKeeper, "zookeeper", false, "run three gregors on ZooKeeper instead of their built-in quorum")
 	fs.BoolVar(&o.quick, "quick", false, "one round of half the length: a look, not a measurement")
 	fs.BoolVar(&o.noFill, "no-fill", false, "do not fill the page cache first; for machines that take unused memory back")
@@ -108,13 +118,13 @@ func parse(args []string) (*options, error) {
 	fs.StringVar(&o.readme, "readme", "", "put a short table of the results into this Markdown page")
 	fs.StringVar(&o.from, "from", "", "measure nothing; report the results in this file, which -save wrote")
 	fs.StringVar(&o.summary, "summary", "", "write the headline rows to benchmark.md and benchmark.svg in this folder")
-	fs.Func("suite", "only the workloads of headline, steady, summary or manual, by default on gregor and kafka; "+
-		"summary also on kafka-sync, and manual also on gregor-nosync", func(name string) (err error) {
-		o.suite, err = suite(name)
-		o.manual = name == "manual"
-		o.brief = name == "summary" || o.manual
-		return err
-	})
+	fs.Func("suite", "only the workloads of one of "+suiteNames()+"; see README.md", o.setSuite)
+	fs.Float64Var(&o.scale, "scale", 0, "factor for the steady load's phases and backlogs, and for the sizes in "+
+		"the suites without Kafka (default 1; 0.3 with -quick; 0.4 with -suite manual)")
+	fs.Float64Var(&o.rate, "rate", 0, "MB/s of the steady load, and of the loads in the suites mirror, tiered "+
+		"and backup; README.md has the defaults")
+	fs.StringVar(&o.peerDir, "peer-dir", "", "folder for a mirror's source or an object store, to keep it off "+
+		"the broker's disk, such as /dev/shm (default: in -dir)")
 	fs.Func("set", "key=value for gregor's --set; may be repeated", func(kv string) error {
 		if !strings.Contains(kv, "=") {
 			return errors.New("want key=value")
@@ -133,7 +143,7 @@ func parse(args []string) (*options, error) {
 		return nil, fmt.Errorf("-run: %w", err)
 	}
 	o.targets = strings.Split(*targets, ",")
-	if err := o.steady.Complete(o.quick, o.manual, o.repo); err != nil {
+	if err := o.completeLoad(); err != nil {
 		return nil, err
 	}
 	o.fillDefaults(fs)
@@ -152,6 +162,21 @@ func parse(args []string) (*options, error) {
 	return o, o.folders()
 }
 
+// completeLoad checks the flags that size the loads, and fills in their defaults.
+func (o *options) completeLoad() error {
+	if o.rate < 0 || o.scale < 0 {
+		return fmt.Errorf("-rate %g, -scale %g: neither may be negative", o.rate, o.scale)
+	}
+	if o.quick {
+		o.scale = cmp.Or(o.scale, 0.3)
+	}
+	if o.manual {
+		o.scale = cmp.Or(o.scale, 0.4)
+	}
+	o.scale = cmp.Or(o.scale, 1)
+	return o.steady.Complete(o.manual, o.repo, o.rate, o.scale)
+}
+
 func (o *options) setVolume(text string) (err error) {
 	o.volume, err = volume.ParseLimits(text)
 	return err
@@ -161,7 +186,10 @@ func (o *options) setVolume(text string) (err error) {
 func (o *options) fillDefaults(fs *flag.FlagSet) {
 	given := map[string]bool{}
 	fs.Visit(func(f *flag.Flag) { given[f.Name] = true })
-	if o.suite != nil && !given["target"] {
+	if o.suite.own != nil && !given["target"] {
+		o.targets = []string{report.Gregor}
+	}
+	if o.suite.names != nil && !given["target"] {
 		o.targets = []string{report.Gregor, report.KafkaDefault}
 		if o.manual {
 			o.targets = slices.Insert(o.targets, 1, report.GregorNoSync)
@@ -176,14 +204,12 @@ func (o *options) fillDefaults(fs *flag.FlagSet) {
 	if o.base != "" && !slices.Contains(o.targets, report.GregorBase) {
 		o.targets = slices.Insert(o.targets, slices.Index(o.targets, report.Gregor)+1, report.GregorBase)
 	}
-	warm, window, settle, rounds := 40*time.Second, 5*time.Second, 5*time.Second, 3
+	warm, window, settle, rounds := 40*time.Second, 5*time.Second, 5*time.Second, cmp.Or(o.suite.rounds, 3)
 	switch {
 	case o.quick:
 		warm, window, settle, rounds = 10*time.Second, 2*time.Second, 0, 1
 	case o.brief:
 		warm, window, o.long = 100*time.Second, 2*time.Second, 5*time.Second
-	case o.suite != nil:
-		rounds = 1
 	}
 	if !given["warm"] {
 		o.warm = warm
@@ -205,39 +231,6 @@ func (o *options) fillDefaults(fs *flag.FlagSet) {
 	}
 }
 
-// suite returns the workloads of a named selection.
-func suite(name string) ([]string, error) {
-	headline := strings.Fields(`produce-1k produce-100b produce-lz4 produce-snappy produce-zstd produce-gzip tail-10 backlog
-		produce-one-in-flight beside-writer beside-unsynced beside-compaction beside-move beside-writer-1000
-		fs-ext4-nojournal fs-xfs fs-ext4-journal tls-produce tls-fetch tls-idle acls-100000 file-limit`)
-	switch name {
-	case "headline":
-		return headline, nil
-	case "steady":
-		return strings.Fields("steady-timeline steady-rolls steady-return steady-stall steady-secure steady-crash steady-sweep"), nil
-	case "summary":
-		return strings.Fields(`ack-6 end-to-end transactions produce-1k produce-wide
-			produce-lz4 produce-zstd produce-one-in-flight raw-fetch start-empty tls-produce tls-fetch
-			replication-produce replication-ack-500 replication-create replication-kill-controller
-			volume-ack volume-java-1 volume-java-6 volume-replication`), nil
-	case "manual":
-		return strings.Fields(`ack-6 end-to-end produce-1k produce-lz4 produce-one-in-flight raw-fetch start-empty
-			tls-produce tls-fetch replication-produce replication-ack-500 replication-kill-controller
-			volume-ack volume-java-1 volume-java-1-128k volume-java-6
-			steady-timeline steady-stall steady-secure steady-sweep`), nil
-	}
-	return nil, errors.New("want headline, steady, summary or manual")
-}
-
-// workloads returns the workloads of a stage that were asked for.
-func (o *options) workloads(stage work.Stage) []work.Workload {
-	all := append(o.steady.Workloads(o.suite != nil), work.All()...)
-	return slices.DeleteFunc(all, func(w work.Workload) bool {
-		return w.Stage != stage || !o.pattern.MatchString(w.Name) || w.Name == work.FullLoad && o.duration <= 0 ||
-			o.suite != nil && !slices.Contains(o.suite, w.Name)
-	})
-}
-
 // folders fills in the defaults of the folders and makes them absolute, since brokers run elsewhere.
 func (o *options) folders() error {
 	if o.cache == "" {
@@ -250,7 +243,7 @@ func (o *options) folders() error {
 	if o.dir == "" {
 		o.dir = filepath.Join(o.cache, "data")
 	}
-	for _, p := range []*string{&o.cache, &o.dir, &o.perf, &o.binary, &o.base} {
+	for _, p := range []*string{&o.cache, &o.dir, &o.peerDir, &o.perf, &o.binary, &o.base} {
 		if *p == "" {
 			continue
 		}

@@ -23,11 +23,40 @@ func TestSuitesNameWorkloads(t *testing.T) {
 			t.Fatal(err)
 		}
 		all := append(o.steady.Workloads(true), work.All()...)
-		for _, wanted := range o.suite {
+		for _, wanted := range o.suite.names {
 			if !slices.ContainsFunc(all, func(w work.Workload) bool { return w.Name == wanted }) {
 				t.Errorf("%s: no workload %s", name, wanted)
 			}
 		}
+	}
+}
+
+// A figure without a row would be measured and never shown.
+func TestWorkloadsOfSuitesHaveRows(t *testing.T) {
+	rows := report.Metrics()
+	for name, s := range suites() {
+		for _, w := range s.own {
+			if !slices.ContainsFunc(rows, func(m report.Metric) bool { return strings.HasPrefix(m.Key, w.Name+"/") }) {
+				t.Errorf("suite %s: the table has no row for %s", name, w.Name)
+			}
+		}
+	}
+}
+
+func TestFeaturesRunOnlyOnGregorAndItsBase(t *testing.T) {
+	o, err := parse([]string{"-from", "saved.json", "-suite", "features", "-base", "old", "-run", "^produce"})
+	if err != nil {
+		t.Fatal(err)
+	}
+	if want := []string{report.Gregor, report.GregorBase}; !slices.Equal(o.targets, want) {
+		t.Errorf("targets %q, want %q", o.targets, want)
+	}
+	var got []string
+	for _, w := range append(o.workloads(work.Stream), o.workloads(work.Start)...) {
+		got = append(got, w.Name)
+	}
+	if want := []string{"produce-json-schema", "produce-one"}; !slices.Equal(got, want) {
+		t.Errorf("workloads %q, want %q", got, want)
 	}
 }
 

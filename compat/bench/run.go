@@ -1,6 +1,7 @@
 package main
 
 import (
+	"cmp"
 	"context"
 	"crypto/sha256"
 	"errors"
@@ -30,6 +31,7 @@ type sitting struct {
 	options *options
 	kinds   []*target.Kind
 	dir     string // below options.dir, so that two sittings never touch each other's files
+	peerDir string // the same below options.peerDir, or else below dir
 	build   string // identifies gregor's binary
 	settler *disk.Settler
 	java    *producerperf.Client
@@ -60,6 +62,10 @@ func run(ctx context.Context, args []string) (err error) {
 			return fmt.Errorf("%s was measured with another -volume than %v. Use the same one, or another file",
 				o.save, o.volume)
 		}
+		if strings.Contains(r.About, scaleIntro) && !strings.Contains(r.About, o.aboutScale()) {
+			return fmt.Errorf("%s was measured with another -scale than %g. Use the same one, or another file",
+				o.save, o.scale)
+		}
 		s.record = *r
 	}
 	if s.kinds, err = o.kinds(ctx); err != nil {
@@ -69,6 +75,10 @@ func run(ctx context.Context, args []string) (err error) {
 		return err
 	}
 	defer func() { err = errors.Join(err, disk.RemoveAll(s.dir)) }()
+	if s.peerDir, err = os.MkdirTemp(cmp.Or(o.peerDir, s.dir), "gregor-bench-peer-"); err != nil {
+		return fmt.Errorf("-peer-dir: %w", err)
+	}
+	defer func() { err = errors.Join(err, os.RemoveAll(s.peerDir)) }()
 	if err := untilInterrupted(ctx, unwindLimit, func() error { return s.measureAll(ctx) }); err != nil {
 		return err
 	}
@@ -119,7 +129,7 @@ func (s *sitting) measureAll(ctx context.Context) (err error) {
 	if err := s.checkpoint(); err != nil {
 		return err
 	}
-	if !o.quick && !o.noFill {
+	if !o.quick && !o.noFill && o.suite.own == nil {
 		fmt.Fprintln(os.Stderr, "filling the page cache, so that all memory is backed")
 		remove, err := target.BackMemory(s.dir)
 		if err != nil {
@@ -172,7 +182,11 @@ func (s *sitting) describe() error {
 		about += fmt.Sprintf(", %v on average for a durable write of 4 KiB", s.settler.Quiet.Round(time.Microsecond))
 	}
 	about += ".\n" + o.aboutRounds()
-	about += o.aboutVolume()
+	if o.suite.own != nil {
+		about += o.aboutScale()
+	} else {
+		about += o.aboutVolume()
+	}
 	if o.zooKeeper {
 		about += "\nThree gregors keep their metadata in ZooKeeper."
 	}
@@ -223,13 +237,24 @@ func (o *options) aboutRounds() string {
 		}
 		return fmt.Sprintf("medians of %d rounds", rounds)
 	}
-	if o.rounds == o.clusterRounds {
+	if o.rounds == o.clusterRounds || o.suite.own != nil {
 		return "The figures are " + figures(o.rounds) + "."
 	}
 	return "The figures are " + figures(o.rounds) + ", and on three nodes " + figures(o.clusterRounds) + "."
 }
 
 func (o *options) aboutVolume() string { return volumeIntro + o.volume.Describe() + "." }
+
+// scaleIntro starts the line of a description that gives -scale.
+const scaleIntro = "\nThe sizes are multiplied by "
+
+// aboutScale is empty for workloads whose sizes are fixed.
+func (o *options) aboutScale() string {
+	if o.suite.own == nil {
+		return ""
+	}
+	return fmt.Sprintf("%s%g (-scale).", scaleIntro, o.scale)
+}
 
 // identify names a binary by the start of its hash.
 func identify(binary string) (string, error) {

@@ -63,7 +63,8 @@ func (g *Goal) String() string {
 // Metrics are all rows in the order of the table.
 func Metrics() []Metric {
 	return slices.Concat(steadyMetrics(), produceMetrics(), singleMetrics(), groupMetrics(), besideMetrics(),
-		loadMetrics(), securityMetrics(), volumeMetrics(), clusterMetrics(), clusterSizeMetrics(), scaleMetrics())
+		loadMetrics(), securityMetrics(), volumeMetrics(), clusterMetrics(), clusterSizeMetrics(), scaleMetrics(),
+		featureMetrics(), commandMetrics(), mirrorMetrics(), tieredMetrics())
 }
 
 func produceMetrics() []Metric {

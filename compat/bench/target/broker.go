@@ -28,6 +28,7 @@ const (
 // Kind makes brokers of one sort. Its fields do not change once made.
 type Kind struct {
 	Name    string
+	Binary  string                                                           // of gregor; empty for other kinds
 	prepare func(ctx context.Context, dir, addr string, pausable bool) error // fresh directory to startable; not measured
 	command func(dir, addr string) *exec.Cmd
 	// keepKafka prepares a Kafka for a ZooKeeper; nil for gregor, which needs no preparation.

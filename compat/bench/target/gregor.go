@@ -25,6 +25,7 @@ func Build(ctx context.Context, root, bin string) error {
 func Gregor(name, bin string, set []string) *Kind {
 	return &Kind{
 		Name:    name,
+		Binary:  bin,
 		prepare: func(context.Context, string, string, bool) error { return nil },
 		command: func(dir, addr string) *exec.Cmd {
 			args := []string{"serve", "--data-dir", filepath.Join(dir, "data"), "--listen", addr}

@@ -90,6 +90,9 @@ func BusyCPU() (time.Duration, error) {
 // RSS is the resident memory of a process in bytes.
 func RSS(pid int) (int64, error) { return memory(pid, "VmRSS") }
 
+// PeakRSS is the highest RSS of a process so far.
+func PeakRSS(pid int) (int64, error) { return memory(pid, "VmHWM") }
+
 // AnonymousRSS is the part of RSS that is not pages of files. Those of the executable are shared and can be reclaimed.
 func AnonymousRSS(pid int) (int64, error) { return memory(pid, "RssAnon") }
 

@@ -66,7 +66,10 @@ func (c *Cluster) Secure() (*Login, error) {
 			"super.users=User:ANONYMOUS;User:" + certificate.Subject.String(),
 		}
 		if !b.Kind.JVM() {
-			b.Kind = b.Kind.With(append(set, "listeners="+listeners, "gregor.cluster="+strings.Join(peers, ","))...)
+			if len(peers) > 1 { // a single broker has no quorum
+				set = append(set, "gregor.cluster="+strings.Join(peers, ","))
+			}
+			b.Kind = b.Kind.With(append(set, "listeners="+listeners)...)
 			continue
 		}
 		err := addProperties(b.Dir, append(set, "listeners="+listeners+",CONTROLLER://"+nextPort(b.Addr),

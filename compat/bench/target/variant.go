@@ -29,6 +29,16 @@ func (k *Kind) WithTwoDirs() *Kind {
 	})
 }
 
+// WithHTTP returns the kind with gregor's HTTP API and its schema registry, for one broker at a time, and their URLs.
+func (k *Kind) WithHTTP() (_ *Kind, console, registry string, err error) {
+	if console, err = freeAddr(); err != nil {
+		return nil, "", "", err
+	}
+	registry = nextPort(console)
+	return k.With("gregor.http.listener="+console, "gregor.registry.listener="+registry),
+		"http://" + console, "http://" + registry, nil
+}
+
 // LogDirs returns the log directories of a broker of WithTwoDirs. Other brokers have only the first.
 func (b *Broker) LogDirs() []string {
 	return []string{filepath.Join(b.Dir, "data"), filepath.Join(b.Dir, secondDir)}

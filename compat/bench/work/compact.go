@@ -30,7 +30,7 @@ const (
 // cleaner-offset-checkpoint, which Kafka and gregor write alike, says that all but the active segment is clean. The memory for the offsets of keys is the
 // default, 128 MiB, too little for all keys at once.
 func compact10m(e *Env) (Values, error) {
-	return e.onBroker(func(b *target.Broker) (Values, error) {
+	return e.OnBroker(func(b *target.Broker) (Values, error) {
 		if err := b.Start(); err != nil {
 			return nil, err
 		}

@@ -14,7 +14,7 @@ const openFiles = 4096
 // is quick.
 func fileLimit(e *Env) (Values, error) {
 	e.Kind = e.Kind.WithFileLimit(openFiles)
-	return e.onBroker(func(b *target.Broker) (Values, error) {
+	return e.OnBroker(func(b *target.Broker) (Values, error) {
 		if err := b.Start(); err != nil {
 			return nil, err
 		}

@@ -46,7 +46,7 @@ func consumerGroup1000(e *Env) (Values, error) {
 	g.newMember = func(c *raw.Conn, group, id string) groupMember {
 		return consumerMember{&raw.ConsumerMember{Conn: c, Group: group, ID: id, Topics: g.topics}}
 	}
-	return e.onBroker(func(*target.Broker) (Values, error) { return e.largeGroup(g) })
+	return e.OnBroker(func(*target.Broker) (Values, error) { return e.largeGroup(g) })
 }
 
 // streamsGroup100 has 100 instances share 2,000 tasks, half of which have a store.
@@ -71,7 +71,7 @@ func streamsGroup100(e *Env) (Values, error) {
 	g.newMember = func(c *raw.Conn, group, id string) groupMember {
 		return &streamsMember{Conn: c, Group: group, ID: id, Topology: topology}
 	}
-	return e.onBroker(func(*target.Broker) (Values, error) { return e.largeGroup(g) })
+	return e.OnBroker(func(*target.Broker) (Values, error) { return e.largeGroup(g) })
 }
 
 func (e *Env) largeGroup(g *largeGroup) (Values, error) {

@@ -43,7 +43,7 @@ func tlsIdle(e *Env) (v Values, err error) {
 	if e.Kind, err = e.Kind.WithTLS(); err != nil {
 		return nil, err
 	}
-	return e.onBroker(func(b *target.Broker) (Values, error) {
+	return e.OnBroker(func(b *target.Broker) (Values, error) {
 		if err := b.Start(); err != nil {
 			return nil, err
 		}
@@ -59,8 +59,8 @@ func acls100000(e *Env) (Values, error) {
 	open, guarded := e.sub("open"), e.sub("guarded")
 	guarded.Kind = e.Kind.With("authorizer.class.name=org.apache.kafka.metadata.authorizer.StandardAuthorizer",
 		"allow.everyone.if.no.acl.found=true") // lets the client create the ACLs without being a super user
-	return open.onBroker(func(*target.Broker) (Values, error) {
-		return guarded.onBroker(func(b *target.Broker) (Values, error) {
+	return open.OnBroker(func(*target.Broker) (Values, error) {
+		return guarded.OnBroker(func(b *target.Broker) (Values, error) {
 			for _, side := range []*Env{open, guarded} {
 				side.Warm, side.Window = e.Window/50, e.Window/5
 				if err := side.Broker.Start(); err != nil {

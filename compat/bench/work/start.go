@@ -17,8 +17,8 @@ const (
 	fillEach   = 64               // records of 1 KiB in each of the 1,000 partitions before the restarts
 )
 
-// onBroker prepares a broker of the run's own and removes it afterwards.
-func (e *Env) onBroker(f func(b *target.Broker) (Values, error)) (v Values, err error) {
+// OnBroker prepares a broker of the run's own and removes it afterwards.
+func (e *Env) OnBroker(f func(b *target.Broker) (Values, error)) (v Values, err error) {
 	b, err := e.Kind.New(e.Kind.Context(), filepath.Join(e.Dir, e.Name), false)
 	if err != nil {
 		return nil, err
@@ -30,7 +30,7 @@ func (e *Env) onBroker(f func(b *target.Broker) (Values, error)) (v Values, err 
 
 // startEmpty times the start on an empty directory and then looks at the idle broker.
 func startEmpty(e *Env) (Values, error) {
-	return e.onBroker(func(b *target.Broker) (Values, error) {
+	return e.OnBroker(func(b *target.Broker) (Values, error) {
 		took, err := timedStart(b, (*raw.Conn).Ready)
 		if err != nil {
 			return nil, err
@@ -104,7 +104,7 @@ func idleConnections(b *target.Broker, key string, v Values) error {
 // start1000 times restarts on 1,000 partitions that hold records, after a clean stop and after kill -9, until every
 // partition answers ListOffsets.
 func start1000(e *Env) (Values, error) {
-	return e.onBroker(func(b *target.Broker) (Values, error) {
+	return e.OnBroker(func(b *target.Broker) (Values, error) {
 		if err := b.Start(); err != nil {
 			return nil, err
 		}

@@ -128,7 +128,12 @@ type Env struct {
 
 	ClusterConfig target.ClusterConfig // for a workload that starts three brokers itself
 	Cluster       *target.Cluster      // in stage Cluster, where Broker is one of its brokers
-	Duration      time.Duration        // of FullLoad
+	Duration      time.Duration        // of FullLoad and of the load beside a backup; 0: not given
+
+	Scale   float64 // factor for sizes; see Scaled
+	Rate    float64 // MB/s of a load at fixed times; 0: the workload's own
+	Cache   string  // folder for downloads
+	PeerDir string  // folder for a mirror's source or an object store
 
 	WarmLimit time.Duration // bounds the warm-up of a JVM; 0: none
 

@@ -27,7 +27,7 @@ func (e *Env) onZooKeeper(f func(b *target.Broker) (Values, error)) (v Values, e
 	kind := e.Kind
 	e.Kind = kind.On(keeper)
 	defer func() { e.Kind = kind }()
-	return e.onBroker(f)
+	return e.OnBroker(f)
 }
 
 func topicNames(prefix string, n int) []string {

@@ -44,14 +44,11 @@ func (o *Options) AddFlags(fs *flag.FlagSet) {
 		noUnit+" (default: that of -repo)")
 	fs.StringVar(&o.fileSystem, "disk-fs", "xfs", "file system of that disk if it is emulated: xfs or ext4")
 	fs.BoolVar(&o.throttle, "disk-wbt", true, "let the kernel throttle writeback to that disk if it is emulated")
-	fs.Float64Var(&o.rate, "rate", 0, "MB/s of the steady load (default: a fifth of the bandwidth; 25 on the local disk)")
 	fs.IntVar(&o.partitions, "partitions", 0, "partitions of the steady load (default 100; 1000 for rolls and the crash)")
-	fs.Float64Var(&o.scale, "scale", 0, "factor for the phases and backlogs of the steady load (default 1; 0.3 with -quick; "+
-		"0.4 with -suite manual)")
 }
 
-// Complete checks the flags and fills in their defaults.
-func (o *Options) Complete(quick, manual bool, repo string) (err error) {
+// Complete checks the flags and fills in their defaults. A rate of 0 is the default.
+func (o *Options) Complete(manual bool, repo string, rate, scale float64) (err error) {
 	o.manual = manual
 	o.unit = cmp.Or(o.unit, unitfilter.Unit(repo))
 	if o.disk != localDisk {
@@ -63,17 +60,10 @@ func (o *Options) Complete(quick, manual bool, repo string) (err error) {
 	if o.fileSystem != "xfs" && o.fileSystem != "ext4" {
 		return fmt.Errorf("-disk-fs %s: want xfs or ext4", o.fileSystem)
 	}
-	if o.rate < 0 || o.partitions < 0 || o.scale < 0 {
-		return fmt.Errorf("-rate %g, -partitions %d, -scale %g: none may be negative", o.rate, o.partitions, o.scale)
+	if o.partitions < 0 {
+		return fmt.Errorf("-partitions %d: it must not be negative", o.partitions)
 	}
-	if quick {
-		o.scale = cmp.Or(o.scale, 0.3)
-	}
-	if manual {
-		o.scale = cmp.Or(o.scale, 0.4)
-	}
-	o.scale = cmp.Or(o.scale, 1)
-	o.rate = cmp.Or(o.rate, o.bandwidth()/5)
+	o.rate, o.scale = cmp.Or(rate, o.bandwidth()/5), scale
 	return nil
 }
 

@@ -1,4 +1,4 @@
-package main
+package mirror
 
 import (
 	"context"
@@ -10,8 +10,8 @@ import (
 	"time"
 
 	"gregor/compat/bench/raw"
-	"gregor/compat/bench/stats"
 	"gregor/compat/bench/target"
+	"gregor/compat/bench/work"
 )
 
 const (
@@ -19,28 +19,47 @@ const (
 
 	valueBytes, batchRecords = 1000, 64
 	batchBytes               = valueBytes * batchRecords
+
+	mirrorMakerVersion = "4.3.1"
 )
+
+// Workloads returns a workload for each copier and partition count.
+func Workloads() (all []work.Workload) {
+	add := func(name string, partitions int, start func(*trial, context.Context) error) {
+		name = fmt.Sprint(name, "-", partitions)
+		run := func(e *work.Env) (work.Values, error) {
+			t := &trial{Env: e, name: name, partitions: partitions, values: work.Values{}}
+			t.limit = time.Duration(max(e.Scaled(2), 2)) * time.Minute
+			return t.values, t.run(e.Kind.Context(), start)
+		}
+		all = append(all, work.Workload{Name: name, Stage: work.Start, Alone: true, Run: run})
+	}
+	for _, partitions := range []int{6, 1000, 10000} {
+		add("mirror", partitions, (*trial).createLink)
+		add("mirrormaker", partitions, (*trial).startMirrorMaker)
+	}
+	return all
+}
 
 // trial measures one copier with one partition count.
 type trial struct {
-	*benchmark
+	*work.Env
+	name       string
 	partitions int
+	limit      time.Duration // of the wait for a copy
 
 	source, destination *target.Broker
 	// processes are all that run, in this order: the source, the destination and possibly MirrorMaker.
 	processes []*target.Broker
 
-	rate, reachedLoad        float64 // bytes of values in a second
-	cpuPerGB, brokerCPUPerGB float64
-	peakRSS, brokerPeakRSS   int64
-	lag                      *stats.Samples
+	rate                   float64 // bytes of values in a second
+	peakRSS, brokerPeakRSS int64
+	values                 work.Values
 }
 
-func (t *trial) run(ctx context.Context, copier string) (err error) {
-	start, ok := map[string]func(context.Context) error{"gregor": t.createLink, "mirrormaker": t.startMirrorMaker}[copier]
-	if !ok {
-		return errors.New("-copiers takes gregor and mirrormaker")
-	}
+func (t *trial) record(figure string, value float64) { t.values[t.name+"/"+figure] = value }
+
+func (t *trial) run(ctx context.Context, start func(*trial, context.Context) error) (err error) {
 	defer func() {
 		for _, p := range t.processes {
 			if err != nil {
@@ -51,20 +70,20 @@ func (t *trial) run(ctx context.Context, copier string) (err error) {
 	}()
 	// Like Kafka, the source does not sync.
 	const noSync = "log.flush.interval.messages=9223372036854775807"
-	if t.source, err = t.startBroker(ctx, t.sourceDir, "source", noSync); err != nil {
+	if t.source, err = t.startBroker(filepath.Join(t.PeerDir, "source"), noSync); err != nil {
 		return err
 	}
-	if t.destination, err = t.startBroker(ctx, t.dir, "destination"); err != nil {
+	if t.destination, err = t.startBroker(filepath.Join(t.Dir, "destination")); err != nil {
 		return err
 	}
 	if err := t.source.Do(t.createTopics); err != nil {
 		return err
 	}
-	batches := t.megabytes * 1e6 / batchBytes
-	if err := errors.Join(t.produce(batches, 0), target.Settle(t.dir)); err != nil {
+	batches := t.Scaled(3000) * 1e6 / batchBytes
+	if err := errors.Join(t.produce(batches, 0), t.Settle()); err != nil {
 		return err
 	}
-	if err := start(ctx); err != nil {
+	if err := start(t, ctx); err != nil {
 		return err
 	}
 	if err := t.measureBacklog(int64(batches) * batchBytes); err != nil {
@@ -73,16 +92,16 @@ func (t *trial) run(ctx context.Context, copier string) (err error) {
 	return t.measureLag(ctx)
 }
 
-func (t *trial) prepare(ctx context.Context, dir string, kind *target.Kind) (*target.Broker, error) {
-	p, err := kind.Until(ctx).New(ctx, filepath.Join(dir, kind.Name), false)
+func (t *trial) prepare(dir string, kind *target.Kind) (*target.Broker, error) {
+	p, err := kind.New(kind.Context(), dir, false)
 	if err == nil {
 		t.processes = append(t.processes, p)
 	}
 	return p, err
 }
 
-func (t *trial) startBroker(ctx context.Context, dir, name string, settings ...string) (*target.Broker, error) {
-	b, err := t.prepare(ctx, dir, target.Gregor(name, t.gregor, settings))
+func (t *trial) startBroker(dir string, settings ...string) (*target.Broker, error) {
+	b, err := t.prepare(dir, t.Kind.With(settings...))
 	if err != nil {
 		return nil, err
 	}
@@ -125,12 +144,12 @@ func send(c *raw.Conn, topic string, partitions []int32, batch []byte) error {
 }
 
 func (t *trial) createLink(ctx context.Context) error {
-	file := filepath.Join(t.dir, "source.properties")
+	file := filepath.Join(t.Dir, "source.properties")
 	if err := os.WriteFile(file, []byte("bootstrap.servers="+t.source.Addr), 0o600); err != nil {
 		return err
 	}
-	out, err := exec.CommandContext(ctx, t.gregor, "mirror", "create", "bench", "--source", file, "--topics", "bench-.*",
-		"-b", t.destination.Addr, "--timeout", t.limit.String()).CombinedOutput()
+	out, err := exec.CommandContext(ctx, t.Kind.Binary, "mirror", "create", "bench", "--source", file,
+		"--topics", "bench-.*", "-b", t.destination.Addr, "--timeout", t.limit.String()).CombinedOutput()
 	if err != nil {
 		return fmt.Errorf("%w: %s", err, out)
 	}
@@ -139,7 +158,7 @@ func (t *trial) createLink(ctx context.Context) error {
 
 // startMirrorMaker turns off all work but the copy of records, and raises the sizes that limit its rate.
 func (t *trial) startMirrorMaker(ctx context.Context) error {
-	lib, err := target.FetchMirrorMaker(ctx, t.cache, mirrorMakerVersion)
+	lib, err := target.FetchMirrorMaker(ctx, t.Cache, mirrorMakerVersion)
 	if err = errors.Join(err, t.destination.Do(t.createTopics)); err != nil {
 		return err
 	}
@@ -157,7 +176,7 @@ func (t *trial) startMirrorMaker(ctx context.Context) error {
 	} {
 		settings = append(settings, topic+".replication.factor=1")
 	}
-	p, err := t.prepare(ctx, t.dir, target.MirrorMaker(lib, settings))
+	p, err := t.prepare(filepath.Join(t.Dir, "mirrormaker"), target.MirrorMaker(lib, settings).Until(ctx))
 	if err == nil {
 		_, err = p.Exec()
 	}

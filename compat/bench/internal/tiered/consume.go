@@ -1,4 +1,4 @@
-package main
+package tiered
 
 import (
 	"context"
@@ -16,6 +16,7 @@ import (
 
 	"gregor/compat/bench/raw"
 	"gregor/compat/bench/target"
+	"gregor/compat/bench/work"
 	"gregor/compat/internal/seaweed"
 )
 
@@ -26,8 +27,8 @@ const (
 )
 
 // compareReads compares a consumer that catches up with bare ranged reads of the same objects.
-func (b *benchmark) compareReads(ctx context.Context, delay time.Duration) error {
-	addr, prefix := b.store.Addr, "read-"+delay.String()
+func (b *benchmark) compareReads(delay time.Duration) (values work.Values, err error) {
+	ctx, addr, prefix := b.Kind.Context(), b.store.Addr, "read"
 	proxy := b.store.StartProxy()
 	defer proxy.Stop()
 	if delay > 0 {
@@ -35,10 +36,10 @@ func (b *benchmark) compareReads(ctx context.Context, delay time.Duration) error
 	}
 	client, err := b.newClient(addr)
 	if err != nil {
-		return err
+		return nil, err
 	}
-	batches := int64(b.megabytes) * 1e6 / segmentBytes * segmentBatches
-	return b.withBroker(ctx, addr, prefix, func(broker *target.Broker, c *raw.Conn) error {
+	batches := int64(b.Scaled(8)) * segmentBatches
+	err = b.withBroker(addr, prefix, func(broker *target.Broker, c *raw.Conn) error {
 		t, err := newTopic(c, true)
 		if err != nil {
 			return err
@@ -48,7 +49,7 @@ func (b *benchmark) compareReads(ctx context.Context, delay time.Duration) error
 			return err
 		}
 		proxy.SetDelay(delay)
-		return b.compare(func(tiered bool) ([]float64, error) {
+		values, err = b.compare(func(tiered bool) ([]float64, error) {
 			pid, read := os.Getpid(), func() error { return bare.read(ctx) }
 			if tiered {
 				pid, read = broker.PID(), func() error { return t.consume(batches) }
@@ -56,8 +57,10 @@ func (b *benchmark) compareReads(ctx context.Context, delay time.Duration) error
 			began := time.Now()
 			cpu, err := cpuPerGB(pid, batches*batchBytes, read)
 			return []float64{megabytesPerSecond(batches*batchBytes, began), cpu}, err
-		}, fmt.Sprintf("catching up with %v added, MB/s", delay), "  CPU s/GB")
+		}, "mb", "cpu")
+		return err
 	})
+	return values, err
 }
 
 func (b *benchmark) newClient(addr string) (*minio.Core, error) {

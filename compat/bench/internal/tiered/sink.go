@@ -1,4 +1,4 @@
-package main
+package tiered
 
 import (
 	"context"
@@ -27,7 +27,6 @@ import (
 // backup. All other objects go to SeaweedFS. Like S3 it verifies a CRC-32C, but it spends no CPU on an MD5.
 type sink struct {
 	forward http.Handler
-	delay   time.Duration
 
 	mu    sync.Mutex
 	sizes map[string]int64 // by path
@@ -39,8 +38,8 @@ func (b *benchmark) startSink(ctx context.Context) (options string, stop func(),
 	if err != nil {
 		return "", nil, err
 	}
-	cmd := exec.CommandContext(ctx, "chrt", "--idle", "0", self, "-serve-sink", b.store.Addr, "-delay", b.delay.String())
-	cmd.Dir, cmd.Stderr = b.dir, os.Stderr
+	cmd := exec.CommandContext(ctx, "chrt", "--idle", "0", self, SinkCommand, b.store.Addr)
+	cmd.Dir, cmd.Stderr = b.Dir, os.Stderr
 	in, inErr := cmd.StdinPipe()
 	out, outErr := cmd.StdoutPipe()
 	if err := errors.Join(inErr, outErr); err != nil {
@@ -55,15 +54,18 @@ func (b *benchmark) startSink(ctx context.Context) (options string, stop func(),
 		stop()
 		return "", nil, fmt.Errorf("starting the sink: %w", err)
 	}
-	return "endpoint=" + endpoint + "&ca.file=" + filepath.Join(b.dir, sinkCertificate), stop, nil
+	return "endpoint=" + endpoint + "&ca.file=" + filepath.Join(b.Dir, sinkCertificate), stop, nil
 }
 
 const sinkCertificate = "sink.pem"
 
-// serveSink prints its endpoint, and ends with its standard input.
-func serveSink(store string, delay time.Duration) error {
+// SinkCommand is the first argument of a program that startSink starts. That program passes the second to ServeSink.
+const SinkCommand = "serve-sink"
+
+// ServeSink prints its endpoint, and ends with its standard input.
+func ServeSink(store string) error {
 	forward := httputil.NewSingleHostReverseProxy(&url.URL{Scheme: "http", Host: store})
-	server := httptest.NewTLSServer(&sink{forward: forward, delay: delay, sizes: map[string]int64{}})
+	server := httptest.NewTLSServer(&sink{forward: forward, sizes: map[string]int64{}})
 	defer server.Close()
 	certificate := pem.EncodeToMemory(&pem.Block{Type: "CERTIFICATE", Bytes: server.Certificate().Raw})
 	if err := os.WriteFile(sinkCertificate, certificate, 0o600); err != nil {
@@ -75,7 +77,7 @@ func serveSink(store string, delay time.Duration) error {
 }
 
 func (s *sink) ServeHTTP(w http.ResponseWriter, r *http.Request) {
-	defer time.Sleep(s.delay)
+	defer time.Sleep(distantStore)
 	switch {
 	case !strings.HasSuffix(r.URL.Path, ".pack") && !strings.Contains(r.URL.Path, "gregor-check-crc32c"):
 		s.forward.ServeHTTP(w, r)

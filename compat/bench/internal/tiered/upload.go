@@ -1,24 +1,25 @@
-package main
+package tiered
 
 import (
 	"bytes"
 	"context"
 	"crypto/rand"
 	"errors"
-	"fmt"
 	"time"
 
 	"github.com/minio/minio-go/v7"
 
 	"gregor/compat/bench/raw"
 	"gregor/compat/bench/target"
+	"gregor/compat/bench/work"
 	"gregor/compat/internal/seaweed"
 )
 
 // compareUpload shows what a store on the same machine costs a producer, even if the broker makes no backup.
-func (b *benchmark) compareUpload(ctx context.Context) error {
+func (b *benchmark) compareUpload() (work.Values, error) {
+	ctx := b.Kind.Context()
 	return b.compare(func(uploading bool) (figures []float64, err error) {
-		err = b.withSettings(ctx, nil, func(broker *target.Broker, c *raw.Conn) (err error) {
+		err = b.withSettings(nil, func(broker *target.Broker, c *raw.Conn) (err error) {
 			if uploading {
 				stop, ended := make(chan struct{}), make(chan error)
 				go func() { ended <- b.upload(ctx, stop) }()
@@ -32,7 +33,7 @@ func (b *benchmark) compareUpload(ctx context.Context) error {
 			return err
 		})
 		return figures, err
-	}, fmt.Sprintf("beside a bare upload of %.0f MB/s, p50 ms", b.load), "  p99 ms", "  CPU s/GB", "  memory, MB")
+	}, "p50", "p99", "cpu", "memory")
 }
 
 // upload stores as many objects as a backup would, from memory and without a checksum.

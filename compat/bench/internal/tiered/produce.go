@@ -1,18 +1,27 @@
-package main
+package tiered
 
 import (
-	"context"
 	"errors"
-	"fmt"
 	"time"
 
 	"gregor/compat/bench/raw"
 	"gregor/compat/bench/target"
+	"gregor/compat/bench/work"
 )
 
+func (b *benchmark) compareTopRates() (work.Values, error) {
+	return b.compareProducers(b.topRate, "mb", "cpu")
+}
+
+func (b *benchmark) compareLatencies() (work.Values, error) {
+	return b.compareProducers(b.latency, "p50", "p99")
+}
+
 // compareProducers writes to a tiered and to an ordinary topic in turn. No copy runs into the next turn.
-func (b *benchmark) compareProducers(ctx context.Context) error {
-	return b.withBroker(ctx, b.store.Addr, "write", func(broker *target.Broker, c *raw.Conn) (err error) {
+func (b *benchmark) compareProducers(
+	measure func(*target.Broker, *topic) ([]float64, error), figures ...string,
+) (values work.Values, err error) {
+	err = b.withBroker(b.store.Addr, "write", func(broker *target.Broker, c *raw.Conn) (err error) {
 		topics := map[bool]*topic{}
 		for _, tiered := range []bool{false, true} {
 			if topics[tiered], err = newTopic(c, tiered); err != nil {
@@ -23,16 +32,15 @@ func (b *benchmark) compareProducers(ctx context.Context) error {
 				return err
 			}
 		}
-		return errors.Join(
-			b.compare(func(tiered bool) ([]float64, error) { return b.topRate(broker, topics[tiered]) },
-				"producing, MB/s", "  CPU s/GB, with the copy"),
-			b.compare(func(tiered bool) ([]float64, error) { return b.latency(topics[tiered]) },
-				fmt.Sprintf("producing %.0f MB/s, p50 ms", b.load), "  p99 ms"))
+		side := func(tiered bool) ([]float64, error) { return measure(broker, topics[tiered]) }
+		values, err = b.compare(side, figures...)
+		return err
 	})
+	return values, err
 }
 
 func (b *benchmark) topRate(broker *target.Broker, t *topic) ([]float64, error) {
-	batches := int64(b.megabytes) * 1e6 / 2 / segmentBytes * segmentBatches
+	batches := int64(b.Scaled(4)) * segmentBatches
 	var rate float64
 	cpu, err := cpuPerGB(broker.PID(), batches*batchBytes, func() error {
 		began := time.Now()
@@ -40,10 +48,10 @@ func (b *benchmark) topRate(broker *target.Broker, t *topic) ([]float64, error) 
 		rate = megabytesPerSecond(batches*batchBytes, began)
 		return errors.Join(err, t.awaitDeletion())
 	})
-	return []float64{rate, cpu}, errors.Join(err, target.Settle(b.dir))
+	return []float64{rate, cpu}, errors.Join(err, target.Settle(b.Dir))
 }
 
-func (b *benchmark) latency(t *topic) ([]float64, error) {
+func (b *benchmark) latency(_ *target.Broker, t *topic) ([]float64, error) {
 	loop := raw.OpenLoop{
 		Conn: t.conn, Cycle: t.requests, Count: 2 * segmentBatches, Patience: time.Minute, Check: checkProduce,
 		Interval: time.Duration(batchBytes / (b.load * 1e6) * float64(time.Second)),
@@ -54,5 +62,5 @@ func (b *benchmark) latency(t *topic) ([]float64, error) {
 	}
 	t.batches += int64(loop.Count)
 	millis := func(q float64) float64 { return result.Latency.Quantile(q).Seconds() * 1e3 }
-	return []float64{millis(0.5), millis(0.99)}, errors.Join(t.awaitDeletion(), target.Settle(b.dir))
+	return []float64{millis(0.5), millis(0.99)}, errors.Join(t.awaitDeletion(), target.Settle(b.Dir))
 }

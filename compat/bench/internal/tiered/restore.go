@@ -1,4 +1,4 @@
-package main
+package tiered
 
 import (
 	"context"
@@ -17,21 +17,23 @@ import (
 
 	"gregor/compat/bench/raw"
 	"gregor/compat/bench/target"
+	"gregor/compat/bench/work"
 	"gregor/compat/internal/seaweed"
 )
 
 const restorePrefix = "restore"
 
 // compareRestore compares gregor backup restore with bare downloads of the same objects.
-func (b *benchmark) compareRestore(ctx context.Context) error {
-	url, dir := seaweed.URL(b.store.Addr, restorePrefix), filepath.Join(b.dir, "restored")
-	batches := int64(b.megabytes) * 1e6 / wideBatchBytes
+func (b *benchmark) compareRestore() (work.Values, error) {
+	ctx := b.Kind.Context()
+	url, dir := seaweed.URL(b.store.Addr, restorePrefix), filepath.Join(b.Dir, "restored")
+	batches := int64(b.Scaled(500)) * 1e6 / wideBatchBytes
 	if err := b.fillBackup(ctx, url, batches); err != nil {
-		return err
+		return nil, err
 	}
 	bare, err := b.listPacks(ctx)
 	if err != nil {
-		return err
+		return nil, err
 	}
 	return b.compare(func(restore bool) ([]float64, error) {
 		if restore {
@@ -45,13 +47,13 @@ func (b *benchmark) compareRestore(ctx context.Context) error {
 			return bare.download(ctx, func(int) string { return os.DevNull })
 		})
 		return []float64{stored, dropped}, errors.Join(errStored, errDropped)
-	}, fmt.Sprintf("restoring %d MB beside a download to the disk, MB/s", b.megabytes), "  beside one that drops the bytes")
+	}, "mb", "dropped")
 }
 
 // fillBackup leaves the backup of a broker whose disk is gone.
 func (b *benchmark) fillBackup(ctx context.Context, url string, batches int64) error {
 	settings := []string{"gregor.remote.url=" + url, "log.flush.interval.messages=9223372036854775807"}
-	return b.withSettings(ctx, settings, func(broker *target.Broker, c *raw.Conn) error {
+	return b.withSettings(settings, func(broker *target.Broker, c *raw.Conn) error {
 		requests, err := createWideTopic(c)
 		if err != nil {
 			return err
@@ -83,7 +85,8 @@ func rateInto(dir string, bytes int64, work func() error) (float64, error) {
 }
 
 func (b *benchmark) restore(ctx context.Context, url, dir string) error {
-	output, err := exec.CommandContext(ctx, b.gregor, "restore", url, "--data-dir", dir, "--force", "--yes").CombinedOutput()
+	cmd := exec.CommandContext(ctx, b.Kind.Binary, "restore", url, "--data-dir", dir, "--force", "--yes")
+	output, err := cmd.CombinedOutput()
 	if err != nil {
 		return fmt.Errorf("gregor backup restore: %w\n%s", err, output)
 	}

@@ -1,6 +1,7 @@
-package main
+package tiered
 
 import (
+	"cmp"
 	"context"
 	"encoding/json"
 	"errors"
@@ -10,6 +11,7 @@ import (
 
 	"gregor/compat/bench/raw"
 	"gregor/compat/bench/target"
+	"gregor/compat/bench/work"
 	"gregor/compat/internal/seaweed"
 )
 
@@ -31,25 +33,29 @@ func createWideTopic(c *raw.Conn) (*raw.Cycle, error) {
 	return raw.NewCycle(1, requests...), c.CreateTopic(wideTopic, widePartitions, nil)
 }
 
-// compareBackup puts a steady load on a broker with a backup, and on one without a bucket.
-func (b *benchmark) compareBackup(ctx context.Context) error {
-	location := func(prefix string) string { return seaweed.URL(b.store.Addr, prefix) }
-	if b.sink {
-		options, stop, err := b.startSink(ctx)
-		if err != nil {
-			return err
-		}
-		defer stop()
-		location = func(prefix string) string { return "s3://" + seaweed.Bucket + "/" + prefix + "?" + options }
+func (b *benchmark) backUpToStore() (work.Values, error) {
+	return b.compareBackup(seaweed.URL(b.store.Addr, "backup"))
+}
+
+func (b *benchmark) backUpToSink() (work.Values, error) {
+	options, stop, err := b.startSink(b.Kind.Context())
+	if err != nil {
+		return nil, err
 	}
+	defer stop()
+	return b.compareBackup("s3://" + seaweed.Bucket + "/backup?" + options)
+}
+
+// compareBackup puts a steady load on a broker with a backup, and on one without a bucket.
+func (b *benchmark) compareBackup(url string) (work.Values, error) {
+	ctx := b.Kind.Context()
 	var age time.Duration
-	err := b.compare(func(backedUp bool) (figures []float64, err error) {
+	values, err := b.compare(func(backedUp bool) (figures []float64, err error) {
 		var settings []string
 		if backedUp {
-			prefix := fmt.Sprint("backup-", time.Now().UnixNano())
-			settings = []string{"gregor.remote.url=" + location(prefix)}
+			settings = []string{"gregor.remote.url=" + url}
 		}
-		err = b.withSettings(ctx, settings, func(broker *target.Broker, c *raw.Conn) (err error) {
+		err = b.withSettings(settings, func(broker *target.Broker, c *raw.Conn) (err error) {
 			if backedUp {
 				if err := b.awaitFirstMoment(ctx, broker); err != nil {
 					return err
@@ -58,14 +64,16 @@ func (b *benchmark) compareBackup(ctx context.Context) error {
 			w := watcher{benchmark: b, broker: broker}
 			figures, err = w.underLoad(ctx, c)
 			if backedUp {
-				age = max(age, w.age)
+				age = w.age
 			}
 			return err
 		})
 		return figures, err
-	}, fmt.Sprintf("producing %.0f MB/s, p50 ms", b.load), "  p99 ms", "  CPU s/GB", "  memory, MB")
-	fmt.Fprintf(b.table, "  highest age of the backup, s\t\t%.2f\t\t\n", age.Seconds())
-	return err
+	}, "p50", "p99", "cpu", "memory")
+	if err == nil {
+		values[b.name+"/age"] = age.Seconds()
+	}
+	return values, err
 }
 
 // awaitFirstMoment keeps the records out of the moment that the broker compares with a listing. A sink lists none.
@@ -90,14 +98,14 @@ type watcher struct {
 
 func (w *watcher) underLoad(ctx context.Context, c *raw.Conn) ([]float64, error) {
 	requests, err := createWideTopic(c)
-	if err := errors.Join(err, target.Settle(w.dir)); err != nil {
+	if err := errors.Join(err, target.Settle(w.Dir)); err != nil {
 		return nil, err
 	}
 	interval := time.Duration(wideBatchBytes / (w.load * 1e6) * float64(time.Second))
 	loop := raw.OpenLoop{
 		Conn: c, Cycle: requests, Interval: interval, Patience: time.Minute, Check: checkProduce,
 		Warm:  int(5 * time.Second / interval), // the first upload has less to do
-		Count: int(w.duration / interval),
+		Count: int(cmp.Or(w.Duration, 20*time.Second) / interval),
 	}
 	watching, stop := context.WithCancel(ctx)
 	watched := make(chan error)
@@ -135,7 +143,7 @@ func (w *watcher) watch(ctx context.Context) error {
 
 func (b *benchmark) newestMoment(ctx context.Context, broker *target.Broker) (newest time.Time, known bool) {
 	// The command also fails when it prints a status with a problem.
-	output, _ := exec.CommandContext(ctx, b.gregor, "backup", "status", "--format=json", "-b", broker.Addr).Output()
+	output, _ := exec.CommandContext(ctx, b.Kind.Binary, "backup", "status", "--format=json", "-b", broker.Addr).Output()
 	var status struct{ Newest time.Time }
 	err := json.Unmarshal(output, &status)
 	return status.Newest, err == nil && !status.Newest.IsZero()

@@ -1,4 +1,4 @@
-package main
+package mirror
 
 import (
 	"cmp"
@@ -35,11 +35,14 @@ func (t *trial) measureBacklog(total int64) error {
 	}
 	bytes := float64(to.bytes - from.bytes)
 	if bytes == 0 {
-		return errors.New("the copy was too short to measure; raise -mb")
+		return errors.New("the copy was too short to measure; raise -scale")
 	}
 	t.rate = bytes / to.at.Sub(from.at).Seconds()
-	t.cpuPerGB = (to.cpu - from.cpu).Seconds() / bytes * 1e9
-	t.brokerCPUPerGB = (to.brokerCPU - from.brokerCPU).Seconds() / bytes * 1e9
+	t.record("mb", t.rate/1e6)
+	t.record("cpu", (to.cpu-from.cpu).Seconds()/bytes*1e9)
+	t.record("broker-cpu", (to.brokerCPU-from.brokerCPU).Seconds()/bytes*1e9)
+	t.record("rss", float64(t.peakRSS)/1e6)
+	t.record("broker-rss", float64(t.brokerPeakRSS)/1e6)
 	return nil
 }
 
@@ -52,7 +55,7 @@ func (t *trial) awaitBytes(want int64, deadline time.Time) (sample, error) {
 			return s, err
 		}
 		if s.at.After(deadline) {
-			return s, fmt.Errorf("only %d MB were copied within the -limit of %v", s.bytes/1e6, t.limit)
+			return s, fmt.Errorf("only %d MB were copied within %v", s.bytes/1e6, t.limit)
 		}
 	}
 }
@@ -84,19 +87,19 @@ func (t *trial) sample() (s sample, err error) {
 // a consumer of the copy has it.
 func (t *trial) measureLag(ctx context.Context) error {
 	const interval, warmUp = 10 * time.Millisecond, time.Second
-	if err := target.Settle(t.dir); err != nil {
+	if err := t.Settle(); err != nil {
 		return err
 	}
-	probes := int((warmUp + t.window) / interval)
+	probes := int((warmUp + t.Window) / interval)
 	acknowledged, arrived := make([]time.Time, probes), make([]time.Time, probes)
 	var loadErr, probeErr error
 	var running sync.WaitGroup
 	began := time.Now()
 	running.Go(func() {
-		perSecond := cmp.Or(t.load*1e6, t.rate/2) / batchBytes
-		batches := int(perSecond * (warmUp + t.window).Seconds())
+		perSecond := cmp.Or(t.Rate*1e6, t.rate/2) / batchBytes
+		batches := int(perSecond * (warmUp + t.Window).Seconds())
 		loadErr = t.produce(batches, time.Duration(float64(time.Second)/perSecond))
-		t.reachedLoad = float64(batches) * batchBytes / time.Since(began).Seconds()
+		t.record("load", float64(batches)*batchBytes/1e6/time.Since(began).Seconds())
 	})
 	running.Go(func() {
 		probe := raw.AppendBatch(nil, raw.Batch{Records: 1, ValueSize: 100, Timestamp: began.UnixMilli()})
@@ -111,15 +114,17 @@ func (t *trial) measureLag(ctx context.Context) error {
 	})
 	err := t.readProbes(ctx, arrived)
 	running.Wait()
-	t.lag = stats.NewSamples(probes)
+	lag := stats.NewSamples(probes)
 	for i := int(warmUp / interval); i < probes; i++ {
-		t.lag.Add(max(arrived[i].Sub(acknowledged[i]), 0))
+		lag.Add(max(arrived[i].Sub(acknowledged[i]), 0))
 	}
+	t.record("p50", lag.Quantile(0.5).Seconds()*1e3)
+	t.record("p99", lag.Quantile(0.99).Seconds()*1e3)
 	return errors.Join(loadErr, probeErr, err)
 }
 
 func (t *trial) readProbes(ctx context.Context, arrived []time.Time) error {
-	ctx, cancel := context.WithTimeout(ctx, t.window+t.limit)
+	ctx, cancel := context.WithTimeout(ctx, t.Window+t.limit)
 	defer cancel()
 	client, err := kgo.NewClient(kgo.SeedBrokers(t.destination.Addr), kgo.ConsumeTopics(probeTopic))
 	if err != nil {
