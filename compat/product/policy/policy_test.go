@@ -48,14 +48,13 @@ func exceptions() map[string]string {
 		"seed compat/faults/replication/campaign_test.go": "the long campaign picks a seed, and prints it",
 
 		// Only text arrives here.
-		"message broker/internal/quorum/transport/peer.go":        "from another node, through the transport of Raft",
-		"message broker/internal/tiered/bucket/credentials.go":    "from minio-go",
-		"message cmd/gregor/internal/client/connect/explain.go":   "from franz-go",
-		"message internal/admin/errors.go":                        "from a broker",
-		"message internal/files/ownership/explain_unix.go":        "from any library that was refused a file",
-		"message internal/login/keystore/identity.go":             "from crypto/x509",
-		"message internal/schema/internal/jsonschema/validate.go": "from the validator of JSON Schema",
-		"message internal/schema/internal/protobuf/parse.go":      "from the compiler of Protobuf",
+		"message broker/internal/quorum/transport/peer.go":      "from another node, through the transport of Raft",
+		"message broker/internal/tiered/bucket/credentials.go":  "from minio-go",
+		"message cmd/gregor/internal/client/connect/explain.go": "from franz-go",
+		"message internal/admin/errors.go":                      "from a broker",
+		"message internal/files/ownership/explain_unix.go":      "from any library that was refused a file",
+		"message internal/login/keystore/identity.go":           "from crypto/x509",
+		"message internal/schema/internal/protobuf/parse.go":    "from the compiler of Protobuf",
 		// These only edit a message.
 		"message cmd/gregor/internal/client/connect/clientconfig/file.go": "leaves out a quoted line, which may be a secret",
 		"message internal/admin/declared/export.go":                       "leaves out the place in a file that nobody sees",
