@@ -70,3 +70,28 @@ func TestResetIsNotTheConsumersCommit(t *testing.T) {
 	f.AwaitCoordinators()
 	check("after a restart")
 }
+
+// librdkafka leaves the leader epoch out of an explicit commit, and has it in an automatic one.
+func TestCommitsWithAndWithoutAnEpochAreNoResets(t *testing.T) {
+	clock := newClock()
+	b := brokertest.New(t, broker.Config{Now: clock.now}, t.TempDir(), kafkatest.QuickGroups()...).MustStart()
+	c := b.Dial()
+	c.CreateTopic("t", 1)
+	c.FindCoordinator("g")
+	b.AwaitCoordinators()
+	for i := range int64(4) {
+		clock.elapsed.Add(int64(time.Second))
+		commitAsReader(c, "g", "t", 2*i)
+		clock.elapsed.Add(int64(time.Second))
+		kafkatest.WantCode(t, "commit", c.CommitOffset("g", "t", 2*i+1), nil)
+	}
+	var got groupcoord.Commit
+	err := brokertest.Part[*groupcoord.Coordinator](b).View("g", func(v groupcoord.View) {
+		for _, commit := range v.Commits {
+			got = commit
+		}
+	})
+	if err != nil || got.WasReset || !got.Rhythm.Known() {
+		t.Errorf("got %+v, %v", got, err)
+	}
+}

@@ -144,9 +144,7 @@ func (g *Store) place(p Partition, o Offset, place uint64, foreign bool) {
 		return
 	}
 	if commit := (grouphistory.Point{Offset: o.Offset, At: o.Committed}); e.has {
-		// A consumer takes the epoch from the records that it has read, which a tool has not.
-		lostEpoch := e.stored.LeaderEpoch >= 0 && o.LeaderEpoch < 0
-		e.progress.Commit(e.stored.Offset, commit, foreign || lostEpoch)
+		e.progress.Commit(e.stored.Offset, commit, foreign)
 		if o.Offset == e.stored.Offset && o.Metadata != e.stored.Metadata {
 			e.progress.Annotated = o.Committed
 		}
