@@ -49,7 +49,7 @@ func groupProblems(troubled []groupexplain.Trouble, limit int) (all []problem.Pr
 			fix = "create or correct the application's topics"
 		case "slow":
 			kind, symptom = problem.GroupSlow, "has a slow consumer"
-			fix = "make it faster or add consumers, up to one for each partition"
+			fix = "make it faster, raise a quota that slows it, or add consumers, up to one for each partition"
 			if t.Share {
 				symptom = "has workers that do not keep up"
 				fix = "make them faster or add workers, of which any number can share a partition"

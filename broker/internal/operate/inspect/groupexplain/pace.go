@@ -20,12 +20,10 @@ import (
 const (
 	// prompt is the wait of the next record, at a commit, from which a consumer has a backlog.
 	prompt = 2 * time.Second
-	// smallBacklog is limits the work that a consumer may have before it, and its age, if that does not change.
+	// smallBacklog limits the work that a consumer may have before it, and its age, if that does not change.
 	smallBacklog = time.Minute
 	// steadyWithin is the work by which a backlog may differ between two measurements without having changed.
 	steadyWithin = 500 * time.Millisecond
-	// batchVariance takes its place for a consumer that is one batch behind. It is in percent of the work measured.
-	batchVariance = 3
 	// evidenceLasts is how long a commit speaks for a consumer while records wait.
 	evidenceLasts = time.Minute
 	// minCommitDue is three of the intervals in which clients commit by default.
@@ -150,20 +148,17 @@ func (f *facts) whyNoProgressShows(p *groupview.Partition, name string, stalled 
 // is for how long its next record had waited when it committed.
 func (f *facts) holdsSmallBacklog(p *groupview.Partition, delay time.Duration) bool {
 	pace := f.flows[key(p)].pace
-	if pace.span < paceSpan/2 || delay >= smallBacklog || float64(pace.left) >= *pace.read*smallBacklog.Seconds() {
-		return false
-	}
-	tolerated := steadyWithin
-	if delay <= f.commits[key(p)].Rhythm.Pause() { // it is only one batch behind, and batches differ
-		tolerated = max(tolerated, pace.span*batchVariance/100)
-	}
-	inProgress := 1.0
+	// More than one batch is a backlog, even if it has happened not to grow during this measurement.
+	oldest, inProgress := min(f.commits[key(p)].Rhythm.Pause()+prompt, smallBacklog), 1.0
 	if f.view.Type == shareType {
-		inProgress = float64(len(p.Members))
+		oldest, inProgress = smallBacklog, float64(len(p.Members))
+	}
+	if pace.span < paceSpan/2 || delay >= oldest || float64(pace.left) >= *pace.read*smallBacklog.Seconds() {
+		return false
 	}
 	// A backlog that has shrunk is no evidence either: a consumer that advances in large steps gains with each of them.
 	change := math.Abs(*pace.arrived-*pace.read) * pace.span.Seconds()
-	return change <= max(*pace.read*tolerated.Seconds(), inProgress)
+	return change <= max(*pace.read*steadyWithin.Seconds(), inProgress)
 }
 
 // isReading reports whether a verdict is about the pace of a consumer.
@@ -190,7 +185,7 @@ func paceText(c *Consumer) string {
 	case c.CatchUpMillis != nil:
 		left := max(time.Duration(*c.CatchUpMillis)*time.Millisecond, time.Second)
 		return text + ". At these rates, it will catch up in about " + prose.Duration(left) + "."
-	case arrived > read && !areAlike(read, arrived):
+	case arrived > read && !areAlike(read, arrived) && rateText(read) != rateText(arrived):
 		return text + ", so its lag has grown."
 	}
 	return text + ", so it is not catching up."

@@ -32,11 +32,12 @@ type generated struct {
 	work  func()
 
 	// The truth.
-	sound    bool // it never deserves an alarm
-	current  bool // it never has a backlog either
-	delaying bool // its backlog is meant
-	losing   bool // from the onset, it reads less than arrives
-	stops    bool // from the onset, it reads nothing
+	sound    bool          // it never deserves an alarm
+	current  bool          // it never has a backlog either
+	delaying bool          // its backlog is meant
+	losing   bool          // from the onset, it reads less than arrives
+	hidden   time.Duration // for how long that may not show, if over a minute
+	stops    bool          // from the onset, it reads nothing
 }
 
 func (g *generated) between(low, high time.Duration) time.Duration {
@@ -111,7 +112,10 @@ var kinds = []struct {
 	}},
 	{"slower", func(g *generated) {
 		g.losing = true
-		share := pick(g.random, 0.2, 0.5, 0.8, 0.9, 0.95)
+		share := pick(g.random, 0.2, 0.5, 0.8, 0.9, 0.95, 0.97, 0.98)
+		if share > 0.95 { // the manual lets so small a shortfall hide while the backlog is as old as one batch
+			g.hidden = time.Duration(float64(g.interval+3*prompt) / (1 - share))
+		}
 		g.until(func() { g.consume(share*g.rate, g.end()) })
 	}},
 	{"stuck", func(g *generated) {
@@ -180,7 +184,7 @@ func (g *generated) check(c Consumer, trouble Trouble) string {
 	alarm := trouble.Text != "" && trouble.Problem != Inactive
 	// A broker learns of a consumer only through commits, so a lower rate shows at the first one after it.
 	committed := g.now - time.Duration(g.instant().Wall-g.commit.At)*time.Millisecond
-	grown := (g.stops && g.now > g.onset+time.Minute+time.Second) || (g.losing && committed >= g.onset+time.Minute)
+	grown := (g.stops && g.now > g.onset+time.Minute+time.Second) || (g.losing && committed >= g.onset+max(time.Minute, g.hidden))
 	// The stated time is two usual pauses and at least two minutes, from the first sample with the record.
 	named := max(g.onset, g.loaded.Timer) + g.interval + max(2*g.interval, stuckAfter) + 2*SampleInterval
 	settled := g.now-g.loaded.Timer > 2*time.Minute
