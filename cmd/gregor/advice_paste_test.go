@@ -143,7 +143,6 @@ func completion(command advice.Line) string {
 		"gregor group delete":                   " a",
 		"gregor group describe":                 " a",
 		"gregor group reset":                    " a --to end",
-		"gregor mirror create":                  " a --source source.properties --topics a",
 		"gregor queue create":                   " a",
 		"gregor security acl delete --deny":     " --user a",
 		"gregor security user create":           " a",

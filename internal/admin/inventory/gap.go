@@ -38,8 +38,10 @@ type Update int8
 
 // The updates.
 const (
-	UpdateAsItIs  Update = iota + 1 // without flags
-	UpdateTopics                    // with the same pattern
-	UpdateExclude                   // adds the name to the topics that are left out
-	UpdateGroups                    // adds the name to the groups that are copied
+	UpdateAsItIs      Update = iota + 1 // without flags
+	UpdateTopics                        // with the same pattern
+	UpdateExclude                       // adds the name to the topics that are left out
+	UpdateGroups                        // adds the name to the groups that are copied
+	UpdateACLs                          // with ACLsFlag
+	UpdateCredentials                   // with CredentialsFlag
 )

@@ -24,10 +24,10 @@ func onPromote(k Kind) Cell {
 	case Transactions:
 		return carried("The outcome of each transaction is carried. Producers get new ids when they restart.")
 	case Users:
-		return whenAsked(CredentialsFlag, "users are not copied; add --credentials, or create them with gregor security user create").
+		return whenAsked(CredentialsFlag, "users are not copied; create them here, or give the link --credentials").
 			noting("Delegation tokens are not carried.")
 	case ACLs:
-		return whenAsked(ACLsFlag, "ACLs are not copied; add --acls, or create them with gregor security acl create")
+		return whenAsked(ACLsFlag, "ACLs are not copied; create them here, or give the link --acls")
 	case Quotas:
 		return carried("")
 	}
@@ -60,7 +60,7 @@ func fromKafka(k Kind) Cell {
 	case Schemas:
 		return carried("The registry must keep them in the topic `_schemas`.")
 	case Users:
-		return named("Kafka does not reveal passwords; create new delegation tokens, and the users with gregor security user create")
+		return named("Kafka does not reveal passwords; create the users and their delegation tokens again")
 	case Records, TopicSettings, GroupSettings, Offsets, StreamsGroups, Transactions, ACLs, Quotas:
 		return onPromote(k)
 	}

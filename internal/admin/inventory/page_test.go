@@ -50,7 +50,7 @@ func describe(c Cell) (text, note string) {
 	case WhenAsked:
 		return "`" + c.Flag + "`", c.Note
 	case Named:
-		sentence := regexp.MustCompile(`--[a-z-]+|gregor (security (user|acl) create|data meta import)`).ReplaceAllString(c.Sentence, "`$0`")
+		sentence := regexp.MustCompile(`--[a-z-]+|gregor data meta import`).ReplaceAllString(c.Sentence, "`$0`")
 		return "**named**", strings.TrimSpace(capitalize(sentence) + ". " + c.Note)
 	}
 	return "yes", c.Note

@@ -33,7 +33,7 @@ func (c *Config) readACLs(ctx context.Context, source *remote.Client) ([]acl.Rul
 }
 
 func tooManyACLs(n int) error {
-	return fmt.Errorf("the source's rules make %d ACLs, and a link copies at most %d; use --acls=false and gregor security acl create",
+	return fmt.Errorf("the source's rules make %d ACLs, and a link copies at most %d; use --acls=false, and create them here",
 		n, maxACLs)
 }
 
@@ -74,9 +74,9 @@ func (r *round) copyACLs(ctx context.Context, _ []topic) (err error) {
 	}
 	r.notice(skipped...)
 	r.noticeEach(ruleTexts(plan.Withheld), "these DENY rules of the source are not applied to what has been promoted",
-		"if one protects data, add it here with gregor security acl create")
+		"if one protects data, add it here")
 	r.noticeEach(ruleTexts(plan.Kept), "these rights stay for what has been promoted, although the source does not have them",
-		"if one should go, remove it here with gregor security acl delete")
+		"if one should go, remove it here")
 	return nil
 }
 
@@ -147,7 +147,7 @@ func (c *comparison) compareACLs(ctx context.Context) (err error) {
 	}
 	c.leftOut(distinct(leftOut)...)
 	c.noticeEach(onCluster, "rights on the cluster, on users and on tokens are not copied, so these principals lack some",
-		"add those that an application needs with gregor security acl create")
+		"if an application needs one, create its ACL here")
 	if c.definition.ACLs {
 		c.nameLeftoverACLs(local)
 	}

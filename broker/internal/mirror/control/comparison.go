@@ -75,6 +75,12 @@ func (c *comparison) leftOut(names ...string) {
 		gap.Fix, gap.Update = updateAdvice, inventory.UpdateAsItIs
 	} else {
 		gap.Fix = cell.Sentence
+		switch cell.Flag {
+		case inventory.ACLsFlag:
+			gap.Update = inventory.UpdateACLs
+		case inventory.CredentialsFlag:
+			gap.Update = inventory.UpdateCredentials
+		}
 	}
 	for _, name := range names {
 		gap.Name = name

@@ -104,7 +104,7 @@ func readCredentials(ctx context.Context, source *remote.Client, known credentia
 			"authorizer.class.name there, or use --credentials=false")
 	case errors.Is(err, peers.ErrUnsupported):
 		return known, errors.New("the source runs Apache Kafka or an older gregor, which reveals no credentials; use " +
-			"--credentials=false and gregor security user create")
+			"--credentials=false, and create the users here")
 	case err != nil:
 		return known, err
 	case answer.Digest == known.Digest:

@@ -88,7 +88,7 @@ func (r *round) checkDeliveriesRest(ctx context.Context, all []progress.Delivery
 	for _, d := range all {
 		if t, _ := r.topic(d.Topic); d.InRound && r.includes(d.Topic) && t.local != nil && t.local.Config().Delivery.To != "" {
 			return fmt.Errorf("the source is writing records of topic %s to their target; if that lasts, open the target "+
-				"there for a moment, or see gregor explain topic", d.Topic)
+				"there for a moment, or check that topic there", d.Topic)
 		}
 	}
 	waiting, err := r.client.Waiting(ctx)
@@ -112,11 +112,11 @@ func deliveryWarnings(topics []topic) []string {
 		return nil
 	}
 	return []string{"a delayed record that a producer writes to the source during the stop can be delivered twice, " +
-		"unless you have run gregor topic partitions close there on: " + listed(distinct(targets))}
+		"unless you have closed these targets there to new records: " + listed(distinct(targets))}
 }
 
 func closeTarget(name string) string {
-	return "; to stop its delayed delivery, run gregor topic partitions close " + name + " there"
+	return "; to stop its delayed delivery, close the partitions of " + name + " there"
 }
 
 // deliveryTargets returns the topics that the given ones deliver to.

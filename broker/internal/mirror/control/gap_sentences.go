@@ -65,6 +65,10 @@ func (s *stored) updateCommand(update inventory.Update, names []string) advice.L
 		return advice.Command("mirror update", s.Name)
 	case update == inventory.UpdateTopics:
 		return advice.Command("mirror update", s.Name, "--topics", s.Topics)
+	case update == inventory.UpdateACLs:
+		return advice.Command("mirror update", s.Name, "--acls")
+	case update == inventory.UpdateCredentials:
+		return advice.Command("mirror update", s.Name, "--credentials")
 	case len(names) == 0, len(names) > maxInPattern:
 		return ""
 	case update == inventory.UpdateExclude:

@@ -157,7 +157,7 @@ func (w *worker) failoverWarnings() (warnings []string) {
 	}
 	if w.stored().carries(inventory.Offsets) {
 		warnings = append(warnings, "a group whose first commit in a partition came after the last copy starts there by "+
-			"auto.offset.reset, and skips records with latest; set its offsets with gregor group reset before it starts")
+			"auto.offset.reset, and skips records with latest; reset its offsets here before it starts")
 	}
 	return warnings
 }
@@ -184,10 +184,20 @@ func (w *worker) reportGaps() {
 			others = append(others, g)
 		}
 	}
-	err := w.stored().errorOf(topics)
+	err := w.stored().errorOf(withoutCommands(topics))
 	if slices.ContainsFunc(topics, func(g inventory.Gap) bool { return g != uncreated(g.Name) }) {
 		err = jobs.Lasting(err)
 	}
 	w.jobs[aboutLackingTopics].Report(err)
-	w.jobs[aboutLackingState].Report(w.stored().errorOf(others))
+	w.jobs[aboutLackingState].Report(w.stored().errorOf(withoutCommands(others)))
+}
+
+// withoutCommands is for health, which cannot add the reader's flags to the error of a job. Its fix leads to the status,
+// which has the commands.
+func withoutCommands(gaps []inventory.Gap) []inventory.Gap {
+	gaps = slices.Clone(gaps)
+	for i := range gaps {
+		gaps[i].Update = 0
+	}
+	return gaps
 }

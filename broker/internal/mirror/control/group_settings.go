@@ -113,7 +113,7 @@ func (r *round) nameLeftoverSettings(source []progress.GroupSettings, places gro
 	for id, topics := range without {
 		if r.definition.matchGroup(id) && len(r.Progress.GroupSettings.Keys(id)) > 0 && slices.ContainsFunc(topics, adopted) {
 			r.noticeEach([]string{id}, "these groups of adopted topics have settings only here",
-				"if the source has removed them, unset them with gregor config set")
+				"if the source has removed them, unset them here")
 		}
 	}
 }

@@ -170,7 +170,7 @@ func (w *worker) carryOut(ctx context.Context, p *plan) error {
 // delete removes a link. Its promoted topics, and the offsets and ACLs that it has copied, stay.
 func (m *Manager) delete(ctx context.Context, req api.Request, s mirrorapi.Selection) (none mirrorapi.Result, err error) {
 	if len(s.Topics) > 0 {
-		return none, refuse("a link is deleted as a whole; to discard a mirror topic, use gregor topic delete")
+		return none, refuse("a link is deleted as a whole; to discard a mirror topic, delete that topic")
 	}
 	w, err := m.find(ctx, s)
 	if err != nil {

@@ -70,7 +70,7 @@ func (r *round) nameIdleOutputs() {
 		r.lacks(inventory.Gap{
 			Level: inventory.Notice, Name: t.name, Topic: t.name,
 			What: "group offsets are copied without waiting for these topics",
-			Fix:  "after a failover, rewind the groups that write to them with gregor group reset",
+			Fix:  "after a failover, rewind the groups that write to them",
 		})
 	}
 }

@@ -75,7 +75,7 @@ func (m *Manager) withoutOverlap(
 					"would be deleted unchecked; delete the topic to copy it anew", n, e.End, starts[name][n])
 			case int(n) < len(forks) && !forks[n].Marked && e.End > forks[n].Offset:
 				reasons[name] = fmt.Sprintf("partition %d has records from offset %d on that the source never copied; save "+
-					"them with gregor consume, and delete the topic to copy it anew", n, forks[n].Offset)
+					"them elsewhere, and delete the topic to copy it anew", n, forks[n].Offset)
 			}
 		}
 	}

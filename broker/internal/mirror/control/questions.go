@@ -124,7 +124,7 @@ func (m *Manager) find(ctx context.Context, s mirrorapi.Selection) (*worker, err
 		return nil, err
 	}
 	if len(workers) == 0 {
-		return nil, refuse("there is no mirror link; create one with %s", advice.Command("mirror create"))
+		return nil, refuse("there is no mirror link; gregor mirror create --help says how to make one")
 	}
 	var names []string
 	for _, w := range workers {

@@ -91,7 +91,7 @@ func (c *comparison) readQuotas(ctx context.Context, local map[string]string) (m
 			"--exclude-settings", len(wanted), maxEntries)
 	}
 	c.noticeEach(quotaTexts(closing), "these quotas are not copied, because they are so low that they close the source",
-		"if you want one here, set it with gregor security quota set")
+		"if you want one, set it here")
 	c.noticeEach(invalid, "the source has quotas of these kinds that gregor cannot take", "")
 	return wanted, nil
 }
@@ -133,7 +133,7 @@ func (r *round) applyQuotas(ctx context.Context, wanted, local map[string]string
 	r.noticeEach(quotaTexts(plan.Local), "these quotas were set here, and differ from the source's",
 		"to follow the source, delete them here")
 	r.noticeEach(quotaTexts(plan.Moved), "these quotas do not follow the source, because they apply to what has been promoted",
-		"change them here with gregor security quota")
+		"change them here")
 	if err := owned.store(ctx, plan.Owned); err != nil {
 		return err
 	}

@@ -108,7 +108,7 @@ func (r *round) nameUnseenCommits(ctx context.Context) {
 		Kind: r.kind, Level: inventory.Risk,
 		What: "the source may not show unfinished commits, so a transaction's offsets may be here although the failover " +
 			"aborts its output, and its group then skips that input",
-		Fix: "if aborted transactions are listed, check their groups and rewind them with gregor group reset",
+		Fix: "if aborted transactions are listed, check their groups and rewind them",
 	}
 	r.readCommits(ctx)
 	if errors.Is(r.commitsErr, peers.ErrUnsupported) || r.commitsErr != nil && slices.Contains(r.previous, gap) {

@@ -130,7 +130,7 @@ func (c *comparison) compareRestrictions(ctx context.Context) error {
 			!closed.move.Concerns(r) || !closed.move.Uses(r.Principal)
 	})
 	c.noticeEach(ruleTexts(lasting), "these DENY rules stay in force after the move",
-		"if one has only closed a cluster, remove it here afterwards with gregor security acl delete")
+		"if one has only closed a cluster, remove it here afterwards")
 	return nil
 }
 

@@ -14,8 +14,10 @@ import (
 
 	"gregor/broker/internal/core/api"
 	"gregor/broker/internal/core/prose"
+	"gregor/broker/internal/mirror/link"
 	"gregor/broker/internal/mirror/rules"
 	"gregor/internal/admin/inventory"
+	"gregor/internal/login/lockout"
 	"gregor/internal/problem"
 	"gregor/internal/problem/advice"
 	"gregor/internal/protocol/mirrorapi"
@@ -113,7 +115,16 @@ func (w *worker) describe() mirrorapi.Link {
 	defer w.mu.Unlock()
 	l.Reason, l.Groups = strings.Join(w.notes[aboutSource], ""), w.groupCount
 	for _, about := range slices.Sorted(maps.Keys(w.faults)) {
-		l.Advice.Add(w.faults[about])
+		l.Advice.Add(advice.Of(w.faults[about]))
+	}
+	// The command is a warning of the link, because the error itself also shows in each topic's row and in health.
+	switch err := w.faults[aboutSource]; {
+	case errors.Is(err, lockout.ErrPaused):
+		l.Warnings = append(l.Warnings, l.Advice.Addf("after a refused login the link waits up to an hour; to try at once, "+
+			"give it the source's client.properties again: %s", link.UpdateSource(w.name)))
+	case errors.Is(err, link.ErrUndecryptable):
+		l.Warnings = append(l.Warnings, l.Advice.Addf("to store the login again, give the link the source's "+
+			"client.properties: %s", link.UpdateSource(w.name)))
 	}
 	if !w.copiedAt.IsZero() {
 		l.OffsetsAgeMs = time.Since(w.copiedAt).Milliseconds()

@@ -113,7 +113,7 @@ func (c *comparison) nameLeftoverACLs(local []acl.Rule) {
 		return r.Permission != acl.Allow || !rules.CopiesACL(r) || !returning.Concerns(r)
 	})
 	c.noticeEach(ruleTexts(leftover), "these rights for adopted topics exist only here",
-		"if the source has withdrawn one, remove it with gregor security acl delete")
+		"if the source has withdrawn one, remove it here")
 }
 
 func (r *round) nameLeftoverUsers() {
@@ -125,7 +125,7 @@ func (r *round) nameLeftoverUsers() {
 		}
 	}
 	r.noticeEach(leftover, "these users may use adopted topics, and exist only here",
-		"if the source has deleted one, run gregor security user delete")
+		"if the source has deleted one, delete it here")
 }
 
 // nameClosingACLs finds the DENY rules that may have closed this cluster when the applications left it.
@@ -141,7 +141,7 @@ func (c *comparison) nameClosingACLs(local []acl.Rule) {
 		}
 		c.lacks(inventory.Gap{
 			Level: inventory.Closes, Name: r.String(),
-			What: "these DENY rules of this cluster would lock returning clients out", Fix: "remove them with gregor security acl delete",
+			What: "these DENY rules of this cluster would lock returning clients out", Fix: "remove them here",
 		})
 	}
 }
@@ -160,7 +160,7 @@ func (c *comparison) nameClosingQuotas() {
 	for _, text := range quotaTexts(closing) {
 		c.lacks(inventory.Gap{
 			Level: inventory.Closes, Name: text,
-			What: "these quotas of this cluster would stop returning clients", Fix: "remove them with gregor security quota delete",
+			What: "these quotas of this cluster would stop returning clients", Fix: "remove them here",
 		})
 	}
 }

@@ -81,7 +81,7 @@ func (r *round) wantedUsers(local map[string]string) map[string]string {
 			wanted[name] = value
 		}
 	}
-	const fix = "set their passwords with gregor security user create"
+	const fix = "set their passwords here"
 	r.noticeEach(taken, "these users are not copied, because their names administer this cluster or log in with PLAIN", fix)
 	r.noticeEach(invalid, "these users have names or credentials that gregor cannot take", fix)
 	return wanted
@@ -98,7 +98,7 @@ func (r *round) applyUsers(ctx context.Context) error {
 		func(name string) bool { return move.Uses(principalOf(name)) })
 	r.noticeEach(plan.Local, "these users keep the passwords that were set here", "to copy the source's, delete them here")
 	r.noticeEach(plan.Moved, "these users do not follow the source, because they may use what has been promoted",
-		"add, change or delete them here with gregor security user")
+		"add, change or delete them here")
 	if err := node.store(ctx, rules.RememberUsers(node.value, plan, local, r.Now())); err != nil {
 		return err
 	}
@@ -191,6 +191,5 @@ func (c *comparison) comparePrincipals() {
 		}
 	}
 	principals = slices.DeleteFunc(distinct(principals), func(p string) bool { return c.here.ACLs.WayIn(p, c.here.MayLogIn) != "" })
-	c.noticeEach(principals, "the copied ACLs name principals that cannot log in here",
-		"add them with gregor security user create")
+	c.noticeEach(principals, "the copied ACLs name principals that cannot log in here", "create their users here")
 }

@@ -15,7 +15,6 @@ import (
 	"gregor/broker/internal/mirror/rules"
 	"gregor/internal/admin/inventory"
 	"gregor/internal/login/lockout"
-	"gregor/internal/problem/advice"
 )
 
 // worker runs one link under one controller epoch.
@@ -55,8 +54,8 @@ type worker struct {
 	lastRound  time.Time             // when the last round that has ended began
 	ends       map[string]rules.Ends // of the topics that promote was asked for
 	notes      map[subject][]string
-	faults     map[subject]advice.Text // the errors among the notes, with their commands
-	afterStop  map[string][]int64      // the source's ends of promoted topics
+	faults     map[subject]error  // the errors among the notes
+	afterStop  map[string][]int64 // the source's ends of promoted topics
 	groupCount int
 	copiedAt   time.Time       // of the last complete copy of group offsets
 	lastGaps   []inventory.Gap // replaced as a whole; nil until this worker has compared
@@ -95,7 +94,7 @@ func startWorker(m *Manager, name string) *worker {
 		sourceDue: make(signal, 1), leadersDue: make(signal, 1), reading: make(chan struct{}, 1),
 		state: &stored{Link: link.Link{Name: name}}, outdated: true,
 		settingGaps: map[string][]inventory.Gap{}, ends: map[string]rules.Ends{}, notes: map[subject][]string{},
-		faults: map[subject]advice.Text{},
+		faults: map[subject]error{},
 	}
 	w.life, w.end = context.WithCancel(m.life)
 	w.superviseSubjects()
@@ -206,7 +205,7 @@ func (w *worker) note(about subject, err error, warnings ...string) error {
 	w.notes[about] = warnings
 	delete(w.faults, about)
 	if err != nil {
-		w.faults[about] = advice.Of(err)
+		w.faults[about] = err
 	}
 	w.mu.Unlock()
 	for _, text := range warnings {

@@ -106,7 +106,7 @@ func (r *rejoin) missing(ours []log.Marker) (batches []byte, _ error) {
 			next++
 		case commit && !theirs.Commit:
 			return nil, failf("the transaction of producer %d from offset %d on was committed here, but the source's "+
-				"failover aborted it; save its records with gregor consume if you need them, and delete the topic here to "+
+				"failover aborted it; save its records elsewhere if you need them, and delete the topic here to "+
 				"copy it again", theirs.Producer.ID, theirs.Stop.FirstOffset)
 		case commit != theirs.Commit:
 			return nil, diverged(theirs.Offset)

@@ -212,6 +212,7 @@ func TestUsersAndACLsAreNamedUnlessTheyAreAskedFor(t *testing.T) {
 		r := loginAt(source, "copy")
 		r.ValidateOnly = true
 		wantText(t, mirror.must(mirrorapi.Create, r), `\"app\"; users are not copied`, `\"User:app\"; ACLs are not copied`,
+			"gregor mirror update old --credentials", "gregor mirror update old --acls",
 			"rights on the cluster", "lacks DESCRIBE_CONFIGS on the cluster")
 		r.Credentials = new(true)
 		mirror.refuses(mirrorapi.Create, r, "lacks ALTER on the cluster")

@@ -149,7 +149,7 @@ func TestWhatClosedTheOldPrimaryStopsTheWayBack(t *testing.T) {
 		primary.setQuota("copy", 1)
 		standby.promoteAndUnlink("t", "t2")
 		primary.adoptWithAccess(standby)
-		wantText(t, primary.awaitRefusal(), "DENY User:* WRITE", "gregor security acl delete",
+		wantText(t, primary.awaitRefusal(), "DENY User:* WRITE", "remove them here",
 			"producer_byte_rate of user copy")
 
 		primary.setQuota("copy", 0)
@@ -171,7 +171,7 @@ func TestAStopNamesTheTargetsToClose(t *testing.T) {
 			later := mirror.broker.Topic("t-later")
 			return later != nil && later.Config().Delivery.To != ""
 		})
-		wantText(t, mirror.beforeFailover(), `partitions close there on: \"t\"`)
+		wantText(t, mirror.beforeFailover(), `closed these targets there to new records: \"t\"`)
 	})
 }
 

@@ -2,6 +2,7 @@ package integration_test
 
 import (
 	"errors"
+	"slices"
 	"strings"
 	"testing"
 
@@ -25,7 +26,16 @@ func TestRefusedPasswordIsPausedUntilAnUpdate(t *testing.T) {
 		mirror.broker.Stop()
 		source.broker.MustReload(brokertest.WithUsers("admin")...)
 		mirror = startIn(t, mirror.broker.DataDir())
-		mirror.await(func(l mirrorapi.Link) bool { return strings.Contains(l.Reason, "until gregor mirror update old") })
+		mirror.await(func(l mirrorapi.Link) bool {
+			for _, topic := range l.Topics {
+				if strings.Contains(l.Reason+topic.Reason, "gregor mirror") {
+					t.Fatalf("a reason has a command, to which no flags can be added: %q, %q", l.Reason, topic.Reason)
+				}
+			}
+			return slices.ContainsFunc(l.Warnings, func(warning string) bool {
+				return l.Advice.For(warning).Offers("gregor mirror update old --source FILE")
+			})
+		})
 		if n := brokertest.Part[*listeners.Set](source.broker).Stats()[0].FailedLogins; n > 2 {
 			t.Errorf("the source has counted %d failed logins", n)
 		}

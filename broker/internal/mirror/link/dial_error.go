@@ -8,7 +8,6 @@ import (
 	"strings"
 
 	"gregor/broker/internal/core/peers"
-	"gregor/internal/login/lockout"
 	"gregor/internal/meta"
 	"gregor/internal/protocol/mirrorapi"
 	"gregor/internal/sockerr"
@@ -33,10 +32,6 @@ func (s *Source) explain(endpoint meta.Endpoint, err error) error {
 		}
 	case errors.Is(err, io.EOF), errors.Is(err, sockerr.Reset), errors.Is(err, peers.ErrProtocol):
 		text += "; check that this port speaks " + s.dialer.Security.Protocol()
-	}
-	if errors.Is(err, lockout.ErrPaused) {
-		text += "; after a refusal the link waits up to an hour, or until gregor mirror update " + s.Link +
-			" --source FILE"
 	}
 	text = s.hideSecrets.Load().Replace(text)
 	const maxLength = 1000

@@ -8,6 +8,7 @@ import (
 
 	"gregor/broker/internal/security/passwordencoder"
 	"gregor/internal/config"
+	"gregor/internal/problem/advice"
 	"gregor/internal/protocol/mirrorapi"
 )
 
@@ -15,6 +16,14 @@ const (
 	secretKey    = "password.encoder.secret"
 	oldSecretKey = "password.encoder.old.secret"
 )
+
+// ErrUndecryptable matches the error for a login that this broker's secrets do not open.
+var ErrUndecryptable = errors.New("cannot decrypt the login")
+
+// UpdateSource returns the command that gives a link its source again. Only the user knows the name of the file.
+func UpdateSource(name string) advice.Line {
+	return advice.Command("mirror update", name, "--source", "FILE")
+}
 
 // HasSecrets reports whether a source has anything with which its reader could log in.
 func HasSecrets(s mirrorapi.Source) bool { return s.Mechanism != "" || s.TLS["ssl.keystore.key"] != "" }
@@ -49,8 +58,8 @@ func (l Link) Unseal(settings *config.Server) (s mirrorapi.Source, outdated bool
 		}
 	}
 	if err != nil || json.Unmarshal([]byte(text), &s) != nil {
-		return mirrorapi.Source{}, false, fmt.Errorf("cannot decrypt the login of link %s; give every broker the same %s, "+
-			"or store it again with gregor mirror update %s --source FILE", l.Name, secretKey, l.Name)
+		return mirrorapi.Source{}, false, fmt.Errorf("%w of link %s; give every broker the same %s, or store "+
+			"the login again", ErrUndecryptable, l.Name, secretKey)
 	}
 	return s, secret != "" && (outdated || !l.Encrypted() && HasSecrets(s)), nil
 }

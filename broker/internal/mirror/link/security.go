@@ -67,8 +67,7 @@ func (s *Source) newTLS(settings map[string]string) (*tls.Config, error) {
 	if err != nil {
 		return nil, err
 	}
-	reload := "run gregor mirror update " + s.Link + " --source FILE"
-	s.stores = append(s.stores, certexpiry.WatchClient(c, "the mirror link "+s.Link, "the source's ", reload))
+	s.stores = append(s.stores, certexpiry.WatchClient(c, "the mirror link "+s.Link, "the source's ", UpdateSource(s.Link)))
 	return c.Config, nil
 }
 

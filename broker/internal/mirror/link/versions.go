@@ -15,7 +15,7 @@ const minFetchVersion = 6
 func CheckFetchVersion(conn *peers.Conn) error {
 	if version, err := conn.Version(kmsg.NewPtrFetchRequest()); err != nil || version < minFetchVersion {
 		return errors.New("the source's protocol is older than Kafka 1.0, which a mirror needs; upgrade it, or copy the " +
-			"records with gregor consume and gregor produce")
+			"records with a consumer and a producer")
 	}
 	return nil
 }

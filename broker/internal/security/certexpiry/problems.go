@@ -47,7 +47,7 @@ func (s Stores) describe(subject problem.Subject, c *x509.Certificate, now time.
 		p.Fix = "put a certificate with a current chain into " + s.KeyStore
 	}
 	if s.Reload != "" {
-		p.Fix += ", then " + s.Reload
+		p = p.WithFix("%s, then run %s", p.Fix, s.Reload)
 	}
 	verb, at := "expires", c.NotAfter
 	switch {

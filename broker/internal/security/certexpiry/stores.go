@@ -8,14 +8,17 @@ import (
 
 	"gregor/internal/login/keystore"
 	"gregor/internal/login/tlssettings"
+	"gregor/internal/problem/advice"
 )
 
 // Stores are the key store and the trust store of a listener or a client.
 type Stores struct {
 	// User names who uses them, such as "listener SSL".
 	User string
-	// KeyStore and TrustStore say where they are, and Reload what puts new files into effect, if anything has to.
-	KeyStore, TrustStore, Reload string
+	// KeyStore and TrustStore say where they are.
+	KeyStore, TrustStore string
+	// Reload puts new files into effect, if a command has to.
+	Reload advice.Line
 	// Own is the result of Path, or nil without a key store.
 	Own []*x509.Certificate
 	// Trusted are the authorities in the trust store.
@@ -25,7 +28,7 @@ type Stores struct {
 }
 
 // WatchClient returns the stores of a client, and observes its handshakes from then on. Its settings begin with prefix.
-func WatchClient(c tlssettings.Client, user, prefix, reload string) Stores {
+func WatchClient(c tlssettings.Client, user, prefix string, reload advice.Line) Stores {
 	s := Stores{
 		User: user, KeyStore: prefix + "ssl.keystore.location", TrustStore: prefix + "ssl.truststore.location",
 		Reload: reload, Trusted: c.Trust.Authorities, Peers: new(Peers),

@@ -70,3 +70,27 @@ func TestMirrorHintsCanBeFollowed(t *testing.T) {
 	pasteMirrorHint(t, c, said("delete", "old"), "failover")
 	c.Prints("Deleted", "delete", "old")
 }
+
+func TestMirrorOffersToCopyACLs(t *testing.T) {
+	settings := []string{authorizer, "super.users=User:ANONYMOUS"}
+	source, local := embedtest.StartBroker(t, settings...), embedtest.StartBroker(t, settings...)
+	source.CreateTopic("orders", 1)
+	_, err := source.Admin.CreateACLs(t.Context(),
+		kadm.NewACLs().Allow("User:app").Topics("orders").ResourcePatternType(kadm.ACLPatternLiteral).Operations(kadm.OpRead))
+	clitest.Check(t, err)
+	c, file := local.Command(mirror.Command), sourceFlag(t, "bootstrap.servers="+source.Addr())
+	c.Flags = append(c.Flags, "--timeout=1m")
+	_, created, err := c.Run("create", "old", file, "--topics", "orders", "--groups", ".*")
+	clitest.Check(t, err)
+	_, updated := pasteMirrorHint(t, c, created, "update old --acls")
+	c.Prints(", ACLs", "status")
+	_, failedOver, err := c.Run("failover", "--dry-run")
+	clitest.Check(t, err)
+
+	for line := range strings.Lines(created + updated + failedOver) {
+		if regexp.MustCompile(`gregor (mirror|security|group|topic|config)\b`).MatchString(line) &&
+			!strings.Contains(line, " -b "+local.Addr()) {
+			t.Errorf("a command lacks the flags to connect: %s", line)
+		}
+	}
+}

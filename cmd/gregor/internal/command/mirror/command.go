@@ -114,8 +114,7 @@ func (s *session) linkStatus(ctx context.Context, request mirrorapi.StatusReques
 	case err != nil:
 		return mirrorapi.Link{}, err
 	case len(report.Links) == 0:
-		return mirrorapi.Link{}, advice.Errorf("this cluster has no link; %s makes one",
-			advice.Command("mirror create"))
+		return mirrorapi.Link{}, errors.New("this cluster has no link; gregor mirror create --help says how to make one")
 	case len(report.Links) == 1:
 		s.selection.Link = report.Links[0].Name
 		return report.Links[0], nil

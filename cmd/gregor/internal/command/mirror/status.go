@@ -136,7 +136,7 @@ func percentCopied(t mirrorapi.Topic) int {
 
 func printReport(p *terminal.Page, report mirrorapi.Report, countsNotices bool) {
 	if len(report.Links) == 0 {
-		p.Advicef("This cluster has no link; %s makes one.", advice.Command("mirror create"))
+		p.Linef("This cluster has no link; gregor mirror create --help says how to make one.")
 	}
 	for i, l := range report.Links {
 		if i > 0 {

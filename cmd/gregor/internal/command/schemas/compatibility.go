@@ -135,6 +135,10 @@ func (s *session) unsetLevel(ctx context.Context, now level) (err error) {
 }
 
 func (s *session) changeLevel(ctx context.Context, now, next level) error {
+	done := "Changed the level. "
+	if now.Level == next.Level && now.Inherited == next.Inherited {
+		done = "The level is unchanged. "
+	}
 	return s.Execute(ctx, admin.Change{
 		Plan: map[string]level{"old": now, "new": next},
 		Show: func(p *terminal.Page) {
@@ -147,6 +151,6 @@ func (s *session) changeLevel(ctx context.Context, now, next level) error {
 			}
 			return schemaclient.Plain(s.registry.SetLevel(ctx, next.Subject, next.Level))
 		},
-		Done: "Changed the level. " + next.meaning(),
+		Done: done + next.meaning(),
 	})
 }
