@@ -151,9 +151,9 @@ func TestFillingDiskNamesOnlyVisibleTopics(t *testing.T) {
 	}}
 	kafkatest.WantCode(t, "acl", kafkatest.Do[*kmsg.CreateACLsResponse](admin, 2, req).Results[0].ErrorCode, nil)
 	admin.CreateTopic("secret", 1)
-	for range 16 {
-		kafkatest.WantCode(t, "produce", writeAt(admin, "secret", 4000, clock.now()), nil)
-		clock.sample(5*time.Minute, b)
+	for range 52 {
+		kafkatest.WantCode(t, "produce", writeAt(admin, "secret", 24_000, clock.now()), nil)
+		clock.sample(30*time.Minute, b)
 	}
 	sampledKinds(b)
 	c.As("admin").Get("/brokers").Want(200, "is full in about 4 days", "secret grows by")

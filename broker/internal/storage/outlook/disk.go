@@ -8,9 +8,6 @@ import (
 	"gregor/broker/internal/storage/maintenance"
 )
 
-// copyIsCurrent is how old the records of a mirror may be when they arrive. Beyond that it is catching up.
-const copyIsCurrent = 10 * minute
-
 // disk is a file system with all that a projection needs. It does no I/O.
 type disk struct {
 	diskspace.Space
@@ -27,6 +24,7 @@ type topic struct {
 	bounds   maintenance.Bounds
 	writes   writes
 	logs     []replicaLog // in the order of writes
+	newKeys  []float64    // likewise; see compactions
 }
 
 // flow is the future of one topic on a disk, or that of the other files, which have no topic.
@@ -54,17 +52,14 @@ func (t *topic) project(p pace, pressed bool) flow {
 	f.pace.rate = 0
 	for i, r := range t.logs {
 		var rate float64
-		isCatchingUp := t.bounds.Config.Mirror != "" && r.late > copyIsCurrent
-		if p.rate > 0 && len(r.segments) > 0 && !isCatchingUp {
+		if p.rate > 0 && len(r.segments) > 0 {
 			rate = p.shares[i]
 		}
 		c, endless := r.project(t.bounds, l, rate)
 		f.curve = append(f.curve, c...)
 		f.size += r.size
 		f.pace.rate += rate
-		if endless {
-			f.endless += rate
-		}
+		f.endless += endless
 	}
 	return f
 }

@@ -46,9 +46,10 @@ type Forecaster struct {
 // meter follows one replica.
 type meter struct {
 	history
-	position position
-	isLive   bool // at the last measurement
-	round    time.Time
+	compactions compactions
+	position    position
+	isLive      bool // at the last measurement
+	round       time.Time
 }
 
 // otherFiles follows what is not a log on one file system.
@@ -120,6 +121,12 @@ func (f *Forecaster) measure(p *replica.Partition, elapsed float64) {
 	if isLive && m.isLive && elapsed > 0 {
 		m.add(elapsed, position.appendedSince(m.position, p.Log))
 	}
+	// The broker's own topics hold the state of its clients, which does not grow with their writes.
+	if isLive && p.Topic.Config().CleanupPolicy.Compact && !p.Topic.Internal {
+		m.compactions.note(compactedOf(p.Log, m.latest.bytes))
+	} else {
+		m.compactions = compactions{}
+	}
 	m.position, m.isLive, m.round = position, isLive, f.measured
 }
 
@@ -189,6 +196,8 @@ func (f *Forecaster) Fillings(ctx context.Context) (map[string]Filling, error) {
 type Share struct {
 	Growth  diskapi.Growth  `json:"growth"` // of them all, without a name
 	Outlook diskapi.Outlook `json:"outlook"`
+	// Compacted says that one of them is, so that new keys can raise their level.
+	Compacted bool `json:"compacted,omitempty"`
 }
 
 // Shares returns the file systems on which the topics of a change grow, as they would be with these bounds.
@@ -214,7 +223,8 @@ func (f *Forecaster) Shares(ctx context.Context, change Change, visible Visible)
 			sum.endless += one.endless
 		}
 		if sum.pace.rate > 0 {
-			all = append(all, Share{Growth: sum.growth(), Outlook: d.describe(visible)})
+			compacted := slices.ContainsFunc(changed, func(t *topic) bool { return t.bounds.Compacted })
+			all = append(all, Share{Growth: sum.growth(), Outlook: d.describe(visible), Compacted: compacted})
 		}
 	}
 	return all, nil
@@ -240,11 +250,11 @@ func (f *Forecaster) diskOf(space diskspace.Space, change Change) *disk {
 		d.others = o.clone()
 	}
 	d.forEachReplica(func(t *topic, p *replica.Partition) {
-		if m := f.replicas[p.Log]; m != nil {
-			t.writes = append(t.writes, m.clone())
-		} else {
-			t.writes = append(t.writes, new(history))
+		m := f.replicas[p.Log]
+		if m == nil {
+			m = new(meter)
 		}
+		t.writes, t.newKeys = append(t.writes, m.clone()), append(t.newKeys, m.compactions.newKeys)
 	})
 	return d
 }
@@ -270,7 +280,9 @@ func (f *Forecaster) readLogs(ctx context.Context, d *disk) error {
 	d.forEachReplica(func(t *topic, p *replica.Partition) {
 		forecast, _ := p.Log.Forecast(ctx, log.Forever())
 		quiet := t.writes[len(t.logs)].quiet()
-		t.logs = append(t.logs, newReplicaLog(forecast, p.Log.CleanBelow(), f.config.Now().UnixMilli(), quiet))
+		r := newReplicaLog(forecast, p.Log.CleanBelow(), f.config.Now().UnixMilli(), quiet)
+		r.newKeys = t.newKeys[len(t.logs)]
+		t.logs = append(t.logs, r)
 	})
 	return ctx.Err()
 }

@@ -177,7 +177,10 @@ func TestAlarmNeedsARateThatHasLasted(t *testing.T) {
 		age, total  float64
 		first, last float64 // bound the first alarm; 0 for none
 	}{
-		"more than fits":            {rate: steady(600 << 10), age: week, total: 72 * gib, first: hour, last: 65 * minute},
+		"more than fits":            {rate: steady(600 << 10), age: week, total: 72 * gib, first: 10 * hour, last: 12 * hour},
+		"fits for five days":        {rate: steady(170 << 10), age: week, total: 72 * gib, first: day, last: day + hour},
+		"long import":               {rate: between(0, 2*hour, mib, 0), age: week, total: 72 * gib},
+		"import of half a day":      {rate: between(0, 12*hour, 400<<10, 0), age: week, total: 72 * gib},
 		"retention that fits":       {rate: steady(600 << 10), age: day, total: 72 * gib},
 		"full in more than a week":  {rate: steady(50 << 10), age: -1, total: 72 * gib},
 		"import into a new topic":   {rate: between(0, 45*minute, 10*mib, 0), age: week, total: 72 * gib},
@@ -236,6 +239,13 @@ func TestOutlooks(t *testing.T) {
 			change: func(m *machine, _ *maintenance.Bounds) { m.topics[0].rate = steady(0); m.run(3 * tick) }},
 		"compacted": {state: diskapi.LevelsOff, text: "unless compacted topics get new keys",
 			change: func(_ *machine, b *maintenance.Bounds) { b.Limits.Ms, b.Compacted = -1, true }},
+		"mirror of old records": {state: diskapi.Fills, text: "is full in about 33 hours",
+			change: func(m *machine, b *maintenance.Bounds) {
+				b.Config.Mirror = "link"
+				for i := range m.topics[0].segments {
+					m.topics[0].segments[i].newest -= hour
+				}
+			}},
 		"tiered": {state: diskapi.LevelsOff, text: "levels off at 69 GiB (96%)",
 			change: func(_ *machine, b *maintenance.Bounds) { b.Offloads = true }},
 		"delete watermark": {state: diskapi.LevelsOff, text: "gregor.disk.delete.percent",
@@ -245,15 +255,39 @@ func TestOutlooks(t *testing.T) {
 		"timestamp in the future": {state: diskapi.Fills, text: "is full in about 33 hours",
 			change: func(m *machine, b *maintenance.Bounds) { b.Limits.Ms, m.topics[0].segments[0].newest = hour*1000, year }},
 	} {
-		s := &simulated{bounds: boundsOf(week, -1, gib), rate: steady(600 << 10)}
-		m := &machine{total: 72 * gib, topics: []*simulated{s}}
-		m.run(2 * hour)
-		if c.change != nil {
-			c.change(m, &s.bounds)
+		after := func(seconds float64) diskapi.Outlook {
+			s := &simulated{bounds: boundsOf(week, -1, gib), rate: steady(600 << 10)}
+			m := &machine{total: 72 * gib, topics: []*simulated{s}}
+			m.run(seconds)
+			if c.change != nil {
+				c.change(m, &s.bounds)
+			}
+			return m.disk().describe(everything)
 		}
-		o := m.disk().describe(everything)
-		if o.State != c.state || !strings.Contains(o.Text, c.text) || (o.Alarm != nil) != (c.state == diskapi.Fills) {
+		if o := after(2 * hour); o.State != c.state || !strings.Contains(o.Text, c.text) || o.Alarm != nil {
 			t.Errorf("%s: got %+v, want %s with %q", name, o, c.state, c.text)
+		}
+		if o := after(12 * hour); (o.Alarm != nil) != (c.state == diskapi.Fills) {
+			t.Errorf("%s: after half a day, got %+v", name, o)
+		}
+	}
+}
+
+func TestNewKeysFillADisk(t *testing.T) {
+	for left, want := range map[float64]diskapi.State{0: diskapi.LevelsOff, 0.5: diskapi.Fills, 1: diskapi.Fills} {
+		s := &simulated{bounds: boundsOf(-1, -1, gib), rate: steady(600 << 10)}
+		s.bounds.Compacted = true
+		m := &machine{total: 72 * gib, topics: []*simulated{s}}
+		m.run(hour)
+		var c compactions
+		for n := range 3 {
+			c.note(compacted{below: int64(n), clean: gib + float64(n)*left*gib, taken: float64(n) * gib})
+		}
+		d := m.disk()
+		d.topics[0].logs[0].newKeys = c.newKeys
+		o := d.describe(everything)
+		if o.State != want || (left > 0 && math.Abs(seconds(*o.FullInMs)*left*(600<<10)/d.room()-1) > 0.1) {
+			t.Errorf("if compaction leaves %v: got %+v, want %s", left, o, want)
 		}
 	}
 }

@@ -63,7 +63,7 @@ func (c curve) reaches(room, endless float64) float64 {
 type limits struct{ age, bytes, delay float64 }
 
 func limitsOf(b maintenance.Bounds) limits {
-	l := limits{age: never(), bytes: never(), delay: b.Delay.Seconds()}
+	l := limits{age: never(), bytes: never(), delay: b.Delay.Seconds() + seconds(b.Config.FileDeleteDelayMs)}
 	if b.Limits.Ms >= 0 {
 		l.age = seconds(b.Limits.Ms)
 	}
@@ -97,6 +97,7 @@ type replicaLog struct {
 	segments []segment // the oldest first; the last is the active one
 	size     float64
 	clean    float64 // the bytes that have been compacted
+	newKeys  float64 // see compactions
 	// The active segment rolls after so many more bytes or seconds.
 	rollBytes, rollIn float64
 	// late is how old records are when they arrive, which retention counts against them.
@@ -143,11 +144,11 @@ func (r replicaLog) isHeld(b maintenance.Bounds, rate float64) bool {
 	return l.expiry(oldest, r.size-oldest.bytes, 0, rate) < -(l.delay + heldAfter)
 }
 
-// project returns how the size of the replica changes at a rate, and whether its growth has no end.
+// project returns how the size of the replica changes at a rate, and the part of that rate which has no end.
 //
 // The segments that exist go one by one. Of the later ones only the peak counts, which a replica has just before a
 // deletion: its retention, one more segment, and what arrives between two checks.
-func (r replicaLog) project(b maintenance.Bounds, l limits, rate float64) (c curve, endless bool) {
+func (r replicaLog) project(b maintenance.Bounds, l limits, rate float64) (c curve, endless float64) {
 	if r.isHeld(b, rate) {
 		l.age, l.bytes = never(), never()
 	}
@@ -171,19 +172,19 @@ func (r replicaLog) project(b maintenance.Bounds, l limits, rate float64) (c cur
 		}
 		gone = max(gone, l.expiry(s, newer, from, rate)+l.delay, from) // a log has no holes
 		if gone == never() {
-			return c, rate > 0
+			return c, rate
 		}
 		c = append(c, step{at: gone, bytes: -s.bytes})
 	}
 	if rate > 0 {
 		c = append(c, step{at: max(rollsAt+keptTime, gone), rate: -rate})
 	}
-	return c, false
+	return c, 0
 }
 
-// projectCompacted lets the replica grow until its next compaction. How many keys will be new cannot be known, but each
-// compaction that leaves more moves the next one further out.
-func (r replicaLog) projectCompacted(b maintenance.Bounds, rate, segmentTime, keptTime float64) (curve, bool) {
+// projectCompacted lets the replica grow until its next compaction, and from then on by the share of its writes that the
+// last compaction has left.
+func (r replicaLog) projectCompacted(b maintenance.Bounds, rate, segmentTime, keptTime float64) (curve, float64) {
 	conf := b.Config
 	dirtyTime := never()
 	if ratio := conf.MinCleanableDirtyRatio; ratio < 1 {
@@ -195,7 +196,12 @@ func (r replicaLog) projectCompacted(b maintenance.Bounds, rate, segmentTime, ke
 	level := min(r.clean+rate*waitTime, rate*keptTime)
 	until := max(level-r.size, 0) / rate
 	if until > 100*year {
-		return curve{{rate: rate}}, true
+		return curve{{rate: rate}}, rate
 	}
-	return curve{{rate: rate}, {at: until, rate: -rate}}, false
+	lasting := rate * r.newKeys
+	c := curve{{rate: rate}, {at: until, rate: lasting - rate}}
+	if keptTime == never() || lasting == 0 {
+		return c, lasting
+	}
+	return append(c, step{at: until + max(keptTime-level/lasting, 0), rate: -lasting}), 0
 }

@@ -112,14 +112,13 @@ type alarmRule struct {
 	gauge
 }
 
-// alarmRules returns the most urgent rule first.
+// alarmRules returns the most urgent rule first. None looks further ahead than seven times its evidence, so an import
+// raises nothing unless it takes about an eighth of the room.
 func alarmRules() []alarmRule {
-	lastHour := func(w writes) pace { return w.sustained(hour, hour) }
+	rule := func(within float64, rate func(writes) pace) alarmRule { return alarmRule{within, gauge{rate, rate}} }
 	return []alarmRule{
-		{within: day, gauge: gauge{topics: lastHour, others: lastHour}},
-		{within: week, gauge: gauge{
-			topics: func(w writes) pace { return w.longTerm(hour) },
-			others: func(w writes) pace { return w.longTerm(day) },
-		}},
+		rule(7*hour, func(w writes) pace { return w.sustained(hour, hour) }),
+		rule(day, func(w writes) pace { return w.sustained(4*hour, 4*hour) }),
+		rule(week, func(w writes) pace { return w.longTerm(day) }),
 	}
 }

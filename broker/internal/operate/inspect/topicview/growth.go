@@ -139,7 +139,11 @@ func describeGrowth(change protocol.RetentionChange, shares []diskShare) string 
 	if level == nil {
 		return text + ", and nothing limits that growth"
 	}
-	return text + ", and " + end + " " + prose.Bytes(*level)
+	text += ", and " + end + " " + prose.Bytes(*level)
+	if slices.ContainsFunc(shares, func(s diskShare) bool { return s.Compacted }) {
+		text += ", unless compaction finds new keys"
+	}
+	return text
 }
 
 // explainGrowth is PreviewGrowth for a topic as it is, in sentences. The explanation does without them if they fail.
