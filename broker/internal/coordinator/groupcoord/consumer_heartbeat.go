@@ -30,7 +30,8 @@ func (c *Coordinator) handleConsumerHeartbeat(ctx context.Context, req api.Reque
 	if r.MemberID == "" {
 		caller.Unique = newConsumerMemberID()
 	}
-	c.leaveOnDisconnect(ctx, departure{r.Group, cmp.Or(r.MemberID, caller.Unique), r.InstanceID}, leaveConsumer)
+	member := cmp.Or(r.MemberID, caller.Unique)
+	c.leaveOnDisconnect(ctx, departure{r.Group, member, r.InstanceID}, leaveConsumer)
 	a := newPendingResponse(req, p, r.Group, rejectConsumerHeartbeat)
 	p.Event(r.Group, func(m *machine, at group.Instant) group.Effects {
 		e, err := m.consumerHeartbeat(at, a, r.MemberEpoch, func(g *consumerGroup) group.Effects {
@@ -43,6 +44,7 @@ func (c *Coordinator) handleConsumerHeartbeat(ctx context.Context, req api.Reque
 		if err != nil {
 			e.Replies = []group.Reply{{To: a, Response: consumerHeartbeatError(err)}}
 		}
+		m.notePrincipal(member, req.Principal)
 		return e
 	})
 	return api.Await(a)

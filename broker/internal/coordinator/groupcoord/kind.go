@@ -40,6 +40,7 @@ type modernGroup interface {
 	// state returns the name of the group's state.
 	state() string
 	MemberCount() int
+	HasMember(id string) bool
 
 	// Replay takes over a record of a group that has had no event, and Loaded follows the last one.
 	Replay(key grouprecord.Key, value []byte) error

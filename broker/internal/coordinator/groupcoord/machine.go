@@ -19,6 +19,8 @@ type machine struct {
 	classic *group.Group
 	modern  modernGroup
 
+	principals principals
+
 	records       liveRecords // of the modern group, including those in flight
 	changes       []*change   // writes of such records that are in flight, oldest first
 	topicsVersion uint64      // of the topics at the modern group's last event

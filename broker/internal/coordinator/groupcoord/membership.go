@@ -71,7 +71,11 @@ func (c *Coordinator) handleSyncGroup(ctx context.Context, req api.Request) wire
 	}
 	c.leaveOnDisconnect(ctx, departure{r.Group, r.MemberID, r.InstanceID}, leaveClassic)
 	a := newPendingResponse(req, p, r.Group, rejectSync)
-	p.Event(r.Group, func(m *machine, at group.Instant) group.Effects { return m.sync(at, a, r) })
+	p.Event(r.Group, func(m *machine, at group.Instant) group.Effects {
+		e := m.sync(at, a, r)
+		m.notePrincipal(r.MemberID, req.Principal)
+		return e
+	})
 	return api.Await(a)
 }
 
@@ -89,7 +93,11 @@ func (c *Coordinator) handleHeartbeat(ctx context.Context, req api.Request) wire
 	}
 	c.leaveOnDisconnect(ctx, departure{r.Group, r.MemberID, r.InstanceID}, leaveClassic)
 	a := newPendingResponse(req, p, r.Group, rejectHeartbeat)
-	p.Event(r.Group, func(m *machine, at group.Instant) group.Effects { return m.heartbeat(at, a, r) })
+	p.Event(r.Group, func(m *machine, at group.Instant) group.Effects {
+		e := m.heartbeat(at, a, r)
+		m.notePrincipal(r.MemberID, req.Principal)
+		return e
+	})
 	return api.Await(a)
 }
 

@@ -66,6 +66,7 @@ func (h *shareHeartbeat) send(r *kmsg.ShareGroupHeartbeatRequest) {
 		if err != nil {
 			e.Replies = []group.Reply{{To: a, Response: sharegroup.Rejection(err)}}
 		}
+		m.notePrincipal(r.MemberID, h.req.Principal)
 		return e
 	})
 }

@@ -38,6 +38,7 @@ func (c *Coordinator) handleStreamsHeartbeat(ctx context.Context, req api.Reques
 		if err != nil {
 			e.Replies = []group.Reply{{To: a, Response: streamsHeartbeatError(err)}}
 		}
+		m.notePrincipal(r.MemberID, req.Principal)
 		return e
 	})
 	for _, topic := range denied {

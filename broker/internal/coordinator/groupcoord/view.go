@@ -10,6 +10,7 @@ import (
 	"gregor/broker/internal/coordinator/groupcoord/group"
 	"gregor/broker/internal/coordinator/groupcoord/lag"
 	"gregor/broker/internal/coordinator/sharecoord/sharestate"
+	"gregor/broker/internal/core/api"
 )
 
 // View is a locked group. It is valid only during the call that receives it, but what it returns may be kept.
@@ -19,6 +20,8 @@ type View struct{ m *machine }
 type Member struct {
 	ID, InstanceID string
 	ClientID, Host string
+	// Principal is zero until this broker has had a heartbeat of the member.
+	Principal api.Principal
 	// Assignment is empty in a classic group whose members are not consumers. Its partitions must not be modified.
 	Assignment []Assigned
 	// Unreadable says that the leader of a classic group has written the assignment in a form that is not known.
@@ -86,15 +89,18 @@ func (v View) ShareKeys(keys []sharestate.Key) []sharestate.Key {
 func (v View) Members() (members []Member, assignor string) {
 	switch m := v.m; {
 	case m.classic != nil:
-		return classicMembers(m.classic.Describe())
+		members, assignor = classicMembers(m.classic.Describe())
 	case m.consumer() != nil:
-		return consumerMembers(m.consumer().Describe())
+		members, assignor = consumerMembers(m.consumer().Describe())
 	case m.share() != nil:
-		return shareMembers(m.share().Describe())
+		members, assignor = shareMembers(m.share().Describe())
 	case m.streams() != nil:
-		return streamsMembers(m.streams().Group)
+		members, assignor = streamsMembers(m.streams().Group)
 	}
-	return nil, ""
+	for i := range members {
+		members[i].Principal = v.m.principals[members[i].ID]
+	}
+	return members, assignor
 }
 
 func classicMembers(g kmsg.DescribeGroupsResponseGroup) (members []Member, assignor string) {

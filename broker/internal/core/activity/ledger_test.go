@@ -71,11 +71,12 @@ func TestFloodOfClientIDsPushesOutNoBusyApplication(t *testing.T) {
 			t.Errorf("%d meters wait", len(l.queue))
 		}
 		sum := sumOf(l, time.Hour)
-		total, topics := sum.Others.BytesIn, len(sum.Others.Topics)
+		total, topics := sum.Others.BytesIn, 0
 		for _, a := range sum.Applications() {
 			total, topics = total+a.BytesIn, topics+len(a.Topics)
 		}
-		if total != 5000+flood*1100 || len(sum.rows) > MaxApplications || topics > maxTopics || !sum.TopicsCut {
+		if total != 5000+flood*1100 || len(sum.rows) > MaxApplications ||
+			max(topics, len(sum.Others.Topics)) > maxTopics || !sum.TopicTotalsCut {
 			t.Errorf("%d bytes of %d applications with %d topics", total, len(sum.rows), topics)
 		}
 		if got := sum.Applications()[0]; got.Name != "steady" || got.BytesIn != flood*100 || len(got.Topics) != 1 {
@@ -87,19 +88,34 @@ func TestFloodOfClientIDsPushesOutNoBusyApplication(t *testing.T) {
 	})
 }
 
-func TestNextFetchCorrectsAnEstimate(t *testing.T) {
-	for _, c := range []struct {
-		name       string
-		next, want int64
-	}{{"fewer", 160, 70}, {"more", 300, 210}, {"the same again", 100, 10}, {"a seek back", 0, 110}, {"a seek far on", 1e9, 110}} {
-		l := newLedger(t)
-		m := connect(l, "reader")
-		m.Fetched("events", Fetched{From: 100, Bytes: 10_000, Records: 100})
-		l.collect()
-		m.Fetched("events", Fetched{From: c.next, Bytes: 1000, Records: 10, Exact: true})
-		if got := rowOf(sumOf(l, time.Hour), "reader"); got.RecordsOut != c.want || got.BytesOut != 11_000 {
-			t.Errorf("%s: got %+v, want %d records", c.name, got.Traffic, c.want)
+func TestTopicKeepsItsTotalWhenPairsAreDropped(t *testing.T) {
+	const applications, topics, size = 90, 50, 500
+	l := newLedger(t)
+	for a := range applications {
+		m := connect(l, fmt.Sprint("app", a))
+		for i := range topics {
+			m.Wrote(fmt.Sprint("topic", i), size, 1)
 		}
+	}
+	sum, totals, pairs := sumOf(l, time.Hour), map[string]int64{}, 0
+	for _, a := range append(sum.Applications(), &sum.Others) {
+		for _, topic := range a.Topics {
+			totals[topic.Topic] += topic.BytesIn
+		}
+	}
+	for i := range topics {
+		if got := totals[fmt.Sprint("topic", i)]; got != applications*size {
+			t.Errorf("topic%d has %d bytes, want %d", i, got, applications*size)
+		}
+	}
+	for _, a := range sum.Applications() {
+		pairs += len(a.Topics)
+	}
+	if pairs < keptTopics || pairs > maxTopics || pairs != sum.topics {
+		t.Errorf("%d pairs of equal size are left, which count as %d", pairs, sum.topics)
+	}
+	if !sum.TopicsCut || sum.TopicTotalsCut || sum.Others.Bytes() != 0 {
+		t.Errorf("cut: %v, totals cut: %v, others: %+v", sum.TopicsCut, sum.TopicTotalsCut, sum.Others.Traffic)
 	}
 }
 
@@ -135,7 +151,7 @@ func TestThrottledTimeIsTheTimeThatHasPassed(t *testing.T) {
 // countRequests does what a Produce request and a Fetch request do.
 func countRequests(l *Ledger, conn *wire.ConnInfo) {
 	l.MeterOf(conn, "User", "alice", "billing-1").Wrote("orders", 1000, 10)
-	l.MeterOf(conn, "User", "alice", "billing-1").Fetched("orders", Fetched{Bytes: 1000, Records: 10})
+	l.MeterOf(conn, "User", "alice", "billing-1").Read("orders", 1000, 10)
 }
 
 func TestCountingAllocatesNothing(t *testing.T) {

@@ -13,12 +13,8 @@ import (
 	"gregor/wire"
 )
 
-const (
-	// maxEstimates limits the partitions for which a meter waits to correct its count of records.
-	maxEstimates = 1024
-	// maxIdleTopics is how many topics a meter may have before it forgets those that it no longer counts for.
-	maxIdleTopics = 256
-)
+// maxIdleTopics is how many topics a meter may have before it forgets those that it no longer counts for.
+const maxIdleTopics = 256
 
 // Meter counts for one client id on one connection. It is safe for concurrent use, and the nil Meter counts nothing.
 type Meter struct {
@@ -26,16 +22,10 @@ type Meter struct {
 	userType, user, clientID string
 	names                    protocol.ApplicationTraffic // without figures
 
-	mu        sync.Mutex
-	queuedAt  time.Time // zero unless it waits to be collected
-	topics    map[string]*protocol.Traffic
-	estimates map[partition]Fetched // the last response, if its count is not exact
-	waits     []wait                // one for each kind of quota that has throttled
-}
-
-type partition struct {
-	topic string
-	index int32
+	mu       sync.Mutex
+	queuedAt time.Time // zero unless it waits to be collected
+	topics   map[string]*protocol.Traffic
+	waits    []wait // one for each kind of quota that has throttled
 }
 
 // MeterOf returns the meter of a connection. That gets a new one when its user or its client id changes.
@@ -71,7 +61,7 @@ func (m *Meter) Wrote(topic string, bytes, records int64) {
 	m.count(topic, protocol.Traffic{BytesIn: bytes, RecordsIn: records})
 }
 
-// Read counts records that were sent from a topic, and whose number is known.
+// Read counts records that were sent from a topic. Their number may be an estimate.
 func (m *Meter) Read(topic string, bytes, records int64) {
 	m.count(topic, protocol.Traffic{BytesOut: bytes, RecordsOut: records})
 }
@@ -82,52 +72,12 @@ func (m *Meter) count(topic string, traffic protocol.Traffic) {
 	}
 	m.mu.Lock()
 	defer m.unlockQueued()
-	m.add(topic, traffic)
-}
-
-func (m *Meter) add(topic string, traffic protocol.Traffic) {
 	sum := m.topics[topic]
 	if sum == nil {
 		sum = new(protocol.Traffic)
 		m.topics[topic] = sum
 	}
 	sum.Add(traffic)
-}
-
-// Fetched is the part of a Fetch response that is from one partition.
-type Fetched struct {
-	Partition int32
-	From      int64 // the offset that was asked for
-	Bytes     int64
-	// Records is a count of offsets. It is an estimate unless Exact is set.
-	Records int64
-	Exact   bool
-}
-
-// Fetched counts records that leave without having been read. If their count is an estimate, the offset from which the
-// client fetches next corrects it.
-func (m *Meter) Fetched(topic string, f Fetched) {
-	if m == nil {
-		return
-	}
-	m.mu.Lock()
-	defer m.unlockQueued()
-	// No response has more records than bytes. More offsets than that are gaps, or the consumer has skipped them.
-	f.Records = min(f.Records, f.Bytes)
-	records, key := f.Records, partition{topic, f.Partition}
-	if last, ok := m.estimates[key]; ok {
-		if passed := f.From - last.From; 0 <= passed && passed <= last.Bytes {
-			records += passed - last.Records
-		}
-		delete(m.estimates, key)
-	}
-	if !f.Exact {
-		if m.estimates == nil || len(m.estimates) == maxEstimates {
-			m.estimates = map[partition]Fetched{}
-		}
-		m.estimates[key] = f
-	}
-	m.add(topic, protocol.Traffic{BytesOut: f.Bytes, RecordsOut: records})
 }
 
 // wait measures the time for which one kind of quota has made a client wait. Throttle times overlap when requests are

@@ -11,8 +11,9 @@ import (
 // The limits of a Table.
 const (
 	MaxApplications = 500
-	maxTopics       = 4000 // of all applications together
-	maxThrottles    = 8    // of one application
+	maxTopics       = 4000          // of all applications together, and as many again of Others
+	maxThrottles    = 8             // of one application
+	keptTopics      = maxTopics / 2 // when there are too many
 )
 
 // How many applications a full table keeps, for each of three reasons.
@@ -27,13 +28,16 @@ const (
 type Table struct {
 	// Simultaneous is set if the parts cover the same time, so that their throttled times must not be added up.
 	Simultaneous bool
-	// Others has no names. Its topics are those of the applications in it.
+	// Others has no names. Its topics have all that the rows' lists of topics lack: the traffic of the applications in
+	// it, and the small uses of those that have a row. They can therefore add up to more than its total.
 	Others protocol.ApplicationTraffic
-	// TopicsCut reports that small topics are missing from the lists of topics. The totals include them.
+	// TopicsCut reports that small topics are missing from the lists of applications, whose totals include them.
 	TopicsCut bool
+	// TopicTotalsCut reports that small topics are missing from Others too, so the sum for a topic may be too low.
+	TopicTotalsCut bool
 
 	rows   map[[2]string]*row // by principal and name
-	topics int                // the length of all lists of topics
+	topics int                // the length of the rows' lists of topics
 	floor  int64              // the most bytes that an application without a row may have in Others
 }
 
@@ -67,13 +71,13 @@ func (t *Table) Add(part *protocol.ApplicationTraffic) {
 	for _, throttle := range part.Throttles {
 		t.addThrottle(r, throttle)
 	}
-	t.addTraffic(&r.ApplicationTraffic, part)
+	t.topics += addTraffic(&r.ApplicationTraffic, part)
 	t.limitTopics()
 }
 
 // AddToOthers is Add for a part that is not to be listed.
 func (t *Table) AddToOthers(part *protocol.ApplicationTraffic) {
-	t.addTraffic(&t.Others, part)
+	addTraffic(&t.Others, part)
 	t.limitTopics()
 }
 
@@ -84,6 +88,7 @@ func (t *Table) AddTable(other *Table) {
 	}
 	t.AddToOthers(&other.Others)
 	t.TopicsCut = t.TopicsCut || other.TopicsCut
+	t.TopicTotalsCut = t.TopicTotalsCut || other.TopicTotalsCut
 }
 
 // Applications returns the rows, the busiest first. They are valid until the table changes.
@@ -132,18 +137,24 @@ func (t *Table) addThrottle(r *row, part protocol.Throttle) {
 	}
 }
 
-func (t *Table) addTraffic(sum, part *protocol.ApplicationTraffic) {
+// addTraffic returns how many topics are new to sum.
+func addTraffic(sum, part *protocol.ApplicationTraffic) (added int) {
 	sum.Add(part.Traffic)
+	before := len(sum.Topics)
 	for _, topic := range part.Topics {
-		i, found := slices.BinarySearchFunc(sum.Topics, topic.Topic,
-			func(known protocol.TopicTraffic, name string) int { return cmp.Compare(known.Topic, name) })
-		if !found {
-			sum.Topics = slices.Insert(sum.Topics, i, protocol.TopicTraffic{Topic: topic.Topic})
-			t.topics++
-		}
-		sum.Topics[i].Add(topic.Traffic)
-		sum.Topics[i].LastWrite = later(sum.Topics[i].LastWrite, topic.LastWrite)
+		addTopic(sum, topic)
 	}
+	return len(sum.Topics) - before
+}
+
+func addTopic(sum *protocol.ApplicationTraffic, topic protocol.TopicTraffic) {
+	i, found := slices.BinarySearchFunc(sum.Topics, topic.Topic,
+		func(known protocol.TopicTraffic, name string) int { return cmp.Compare(known.Topic, name) })
+	if !found {
+		sum.Topics = slices.Insert(sum.Topics, i, protocol.TopicTraffic{Topic: topic.Topic})
+	}
+	sum.Topics[i].Add(topic.Traffic)
+	sum.Topics[i].LastWrite = later(sum.Topics[i].LastWrite, topic.LastWrite)
 }
 
 // dropApplications moves many rows to Others at once, so that a flood of names does not sort the table for each.
@@ -157,28 +168,52 @@ func (t *Table) dropApplications() {
 		}
 		delete(t.rows, [2]string{r.Principal, r.Name})
 		t.topics -= len(r.Topics)
-		t.addTraffic(&t.Others, &r.ApplicationTraffic)
+		addTraffic(&t.Others, &r.ApplicationTraffic)
 		t.floor = max(t.floor, mayHave(r))
 	}
 }
 
-// limitTopics drops the smaller half of the topics once there are too many.
+// limitTopics moves the smaller half of the applications' topics to Others once there are too many. Only Others, which
+// has each topic once, ever forgets one.
 func (t *Table) limitTopics() {
-	if t.topics <= maxTopics {
-		return
+	if t.topics > maxTopics {
+		for _, topic := range cutTopics(t.Applications()...) {
+			addTopic(&t.Others, topic)
+		}
+		t.topics, t.TopicsCut = keptTopics, true
 	}
-	all, sizes := append(t.Applications(), &t.Others), make([]int64, 0, t.topics)
+	if len(t.Others.Topics) > maxTopics {
+		cutTopics(&t.Others)
+		t.TopicTotalsCut = true
+	}
+}
+
+// cutTopics removes and returns all but the largest keptTopics of some applications. Of equal ones, the first stay.
+func cutTopics(all ...*protocol.ApplicationTraffic) (removed []protocol.TopicTraffic) {
+	var sizes []int64
 	for _, a := range all {
 		for _, topic := range a.Topics {
 			sizes = append(sizes, topic.Bytes())
 		}
 	}
 	slices.Sort(sizes)
-	tooSmall := sizes[len(sizes)-maxTopics/2-1]
-	t.topics, t.TopicsCut = 0, true
+	largest := sizes[len(sizes)-keptTopics:]
+	least := largest[0]
+	ties, _ := slices.BinarySearch(largest, least+1)
 	for _, a := range all {
-		kept := slices.DeleteFunc(a.Topics, func(topic protocol.TopicTraffic) bool { return topic.Bytes() <= tooSmall })
-		a.Topics = slices.Clone(kept) // which frees the room of the others
-		t.topics += len(kept)
+		var kept []protocol.TopicTraffic // a new list frees the room of the others
+		for _, topic := range a.Topics {
+			switch size := topic.Bytes(); {
+			case size > least:
+				kept = append(kept, topic)
+			case size == least && ties > 0:
+				kept = append(kept, topic)
+				ties--
+			default:
+				removed = append(removed, topic)
+			}
+		}
+		a.Topics = kept
 	}
+	return removed
 }

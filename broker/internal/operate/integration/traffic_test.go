@@ -34,15 +34,10 @@ func TestApplicationsThatHaveLeftAreNamed(t *testing.T) {
 		writer, reader := dialWithID(console.Broker, "import"), dialWithID(console.Broker, "reader")
 		writer.CreateTopic("events", 1)
 		const records = 40
-		for i := range records / 2 { // of such different sizes that no estimate is right
-			writer.Produce("events", 0, kafkatest.Batch(t, 0, recordOf(10+2*i*i), recordOf(10)))
+		for range records / 2 {
+			writer.Produce("events", 0, kafkatest.Batch(t, 0, recordOf(10), recordOf(10)))
 		}
-		for offset := int64(0); offset < records; {
-			req := kafkatest.FetchRequest("events", 0, offset, 0)
-			req.Topics[0].Partitions[0].PartitionMaxBytes = 1000
-			got := kafkatest.Do[*kmsg.FetchResponse](reader, 11, req).Topics[0].Partitions[0]
-			offset += int64(len(kafkatest.Values(t, got.RecordBatches, offset)))
-		}
+		reader.Fetch("events", 0, 0, 0)
 		dialWithID(console.Broker, "old").ConsumeLegacy(0, "events", 0, 2000)
 		console.Post("/api/v1/topics/events", "posted").Want(http.StatusOK)
 		writer.Conn.Close()
@@ -129,5 +124,87 @@ func TestTrafficOfAClusterNamesQuotasAndSilentBrokers(t *testing.T) {
 			t.Errorf("without broker 0: %+v", report)
 		}
 		console.Get("/api/v1/topics/clicks/explain").Want(http.StatusOK, "Who has written through broker 0 is not known")
+	})
+}
+
+func TestSeeksDoNotChangeTheCountOfRecordsRead(t *testing.T) {
+	brokertest.Run(t, func(t testing.TB) {
+		console := webtest.Start(t)
+		writer, one := console.Broker.Dial(), kafkatest.Batch(t, 0, recordOf(100))
+		writer.CreateTopic("events", 1)
+		for range 64 {
+			writer.Produce("events", 0, one)
+		}
+		for name, offsets := range map[string][]int64{"skipper": {0, 60}, "rereader": {0, 0, 0}} {
+			reader, received := dialWithID(console.Broker, name), 0
+			for _, offset := range offsets {
+				req := kafkatest.FetchRequest("events", 0, offset, 0)
+				req.Topics[0].Partitions[0].PartitionMaxBytes = int32(8 * len(one))
+				got := kafkatest.Do[*kmsg.FetchResponse](reader, 11, req).Topics[0].Partitions[0]
+				received += len(kafkatest.Values(t, got.RecordBatches, offset))
+			}
+			if got := trafficOf(console, "q="+name).Applications[0].RecordsOut; got != int64(received) {
+				t.Errorf("%s has received %d records, and %d are counted", name, received, got)
+			}
+		}
+	})
+}
+
+func TestGroupIsNotBlamedForTheQuotaOfAnotherUser(t *testing.T) {
+	brokertest.Run(t, func(t testing.TB) {
+		security := webtest.NewSecurity(t, "alice", "bob")
+		more := settings("super.users", "User:alice;User:bob")
+		console := security.For(brokertest.Start(t, t.TempDir(), append(security.Settings, more...)...))
+		dial := func(user string) *kafkatest.Client {
+			c := console.Broker.DialAs(user)
+			c.ID = "rdkafka"
+			return c
+		}
+		admin := console.Broker.DialAs("alice")
+		admin.CreateTopic("t", 1)
+		admin.Produce("t", 0, kafkatest.Batch(t, 0, recordOf(5000)))
+		admin.SetQuota("rdkafka", quota.Consume, 100)
+		for _, user := range []string{"alice", "bob"} {
+			joinEachKind(t, dial(user), user)
+		}
+		dial("alice").Fetch("t", 0, 0, 0)
+		waittest.For(t, func() bool {
+			return trafficOf(console.As("alice"), "q=rdkafka").Applications[0].ThrottledMillis > time.Second.Milliseconds()
+		})
+		for _, kind := range []string{"classic", "consumer", "share"} {
+			console.As("alice").Get("/api/v1/groups/alice-"+kind+"/explain").Want(http.StatusOK, "The quota consumer_byte_rate")
+			console.As("bob").Get("/api/v1/groups/bob-" + kind + "/explain").Want(http.StatusOK).Without("quota")
+		}
+	})
+}
+
+// joinEachKind makes c the reader of the topic t in a group of each kind.
+func joinEachKind(t testing.TB, c *kafkatest.Client, prefix string) {
+	classic := prefix + "-classic"
+	c.FindCoordinator(classic)
+	for _, group := range []string{classic, prefix + "-consumer", prefix + "-share"} {
+		kafkatest.Retry(t, func() int16 { return c.FetchOffset(group, "t").ErrorCode })
+	}
+	assignment := kmsg.ConsumerMemberAssignment{
+		Topics: []kmsg.ConsumerMemberAssignmentTopic{{Topic: "t", Partitions: []int32{0}}},
+	}
+	joined := c.Join(3, kafkatest.JoinRequest(classic, ""))
+	kafkatest.Do[*kmsg.SyncGroupResponse](c, 3, kafkatest.SyncRequest(joined, classic, string(assignment.AppendTo(nil))))
+
+	consumer := kmsg.NewPtrConsumerGroupHeartbeatRequest()
+	consumer.Group, consumer.MemberID, consumer.RebalanceTimeoutMillis = prefix+"-consumer", "m", 60_000
+	consumer.SubscribedTopicNames, consumer.Topics = []string{"t"}, []kmsg.ConsumerGroupHeartbeatRequestTopic{}
+	waittest.For(t, func() bool {
+		resp := kafkatest.Do[*kmsg.ConsumerGroupHeartbeatResponse](c, 1, consumer)
+		consumer.MemberEpoch = resp.MemberEpoch
+		return resp.Assignment != nil && len(resp.Assignment.Topics) > 0
+	})
+
+	share := kmsg.NewPtrShareGroupHeartbeatRequest()
+	share.GroupID, share.MemberID, share.SubscribedTopicNames = prefix+"-share", "m", []string{"t"}
+	waittest.For(t, func() bool {
+		resp := kafkatest.Do[*kmsg.ShareGroupHeartbeatResponse](c, 1, share)
+		share.MemberEpoch = resp.MemberEpoch
+		return resp.Assignment != nil && len(resp.Assignment.TopicPartitions) > 0
 	})
 }

@@ -5,7 +5,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kerr"
 
-	"gregor/broker/internal/core/activity"
+	"gregor/broker/internal/replication/wholelog"
 	"gregor/internal/protocol/topickey"
 	"gregor/log"
 	"gregor/log/batch"
@@ -91,20 +91,38 @@ func (f *fetch) noteConsumed(p *partitionFetch) {
 	if f.handler.countTraffic {
 		p.partition.Topic.Traffic.FetchedBytes.Add(int64(p.size()))
 	}
-	f.req.Meter().Fetched(p.topic.Name, p.fetched())
+	// No response has more records than bytes. More offsets than that are gaps.
+	bytes := int64(p.size())
+	f.req.Meter().Read(p.topic.Name, bytes, min(p.estimateOffsets(), bytes))
 	f.noteRefetch(p)
 }
 
-// fetched describes the records of p without reading them.
-func (p *partitionFetch) fetched() activity.Fetched {
-	out := activity.Fetched{Partition: p.Partition.Partition, From: p.FetchOffset, Bytes: int64(p.size())}
+// estimateOffsets returns about how many offsets p adds to the response, without reading a file.
+func (p *partitionFetch) estimateOffsets() int64 {
+	s := &p.slice
 	if p.converted != nil {
-		// Converted records may need more room than the response has, so the count is never exact.
-		out.Records, _ = p.converted.slice.CountOffsets(p.FetchOffset)
-	} else {
-		out.Records, out.Exact = p.slice.CountOffsets(p.FetchOffset)
+		s = &p.converted.slice
 	}
-	return out
+	if chunk, remote := s.File.(wholelog.Chunk); remote {
+		return chunk.EstimateOffsets(s, p.FetchOffset)
+	}
+	if count, _ := s.CountOffsets(p.FetchOffset); count > 0 {
+		return count
+	}
+	// A copy of remote records, or of a batch that was trimmed, has no segment that could tell.
+	return countOffsets(p.copied, p.FetchOffset)
+}
+
+// countOffsets returns how many offsets the whole batches in records have from an offset on.
+func countOffsets(records []byte, from int64) (count int64) {
+	for len(records) > 0 {
+		e, err := batch.ReadEntry(records)
+		if err != nil || e.Size > len(records) {
+			break
+		}
+		count, records = max(e.LastOffset+1-from, 0), records[e.Size:]
+	}
+	return count
 }
 
 // noteRefetch has the records of p checked in the background if they are sent again and again.

@@ -13,6 +13,8 @@ type Chunk interface {
 	// OffsetAfter returns an offset above those of all batches that begin below a position, and whether any of these
 	// may belong to a transaction.
 	OffsetAfter(pos int64) (offset int64, transactional bool)
+	// EstimateOffsets returns about how many offsets a slice of this chunk has from an offset on, without reading it.
+	EstimateOffsets(s *log.Slice, from int64) int64
 }
 
 // Fetch is log.Log.Fetch. A slice of remote records may end before its segment does.

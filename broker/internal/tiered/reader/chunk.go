@@ -78,6 +78,15 @@ func (c *chunk) OffsetAfter(pos int64) (int64, bool) {
 	return c.next, c.transactional
 }
 
+// EstimateOffsets implements wholelog.Chunk. It takes the slice's share of the bytes up to the end of the chunk.
+func (c *chunk) EstimateOffsets(s *log.Slice, from int64) int64 {
+	if s.Size < s.FirstBatch {
+		return 0
+	}
+	share := float64(s.Size) / float64(c.length-s.Pos)
+	return max(int64(share*float64(c.next-from)), 1)
+}
+
 // slice returns the batches that end in [from, to).
 func (c *chunk) slice(from, to int64) (log.Slice, error) {
 	if err := c.verifyIfDue(); err != nil {

@@ -77,6 +77,9 @@ func New(id string, env Environment) *Group {
 // MemberCount returns the number of members, including static members that have left for a while.
 func (g *Group) MemberCount() int { return g.members.Len() }
 
+// HasMember reports whether a member has this id.
+func (g *Group) HasMember(id string) bool { return g.members.ByID[id] != nil }
+
 // Subscribed reports whether a member subscribes to a topic, by name or by regular expression.
 func (g *Group) Subscribed(topic string) bool { return g.topics[topic] > 0 }
 

@@ -100,6 +100,9 @@ func (g *Group) State() State { return g.state }
 // MemberCount returns the number of members.
 func (g *Group) MemberCount() int { return len(g.members) }
 
+// HasMember reports whether a member has this id.
+func (g *Group) HasMember(id string) bool { return g.members[id] != nil }
+
 // ProtocolType is "consumer" for consumers, "" for a simple group.
 func (g *Group) ProtocolType() string { return g.protocolType }
 

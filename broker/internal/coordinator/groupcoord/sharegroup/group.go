@@ -105,6 +105,9 @@ func (g *Group) State() State {
 // MemberCount returns the number of members.
 func (g *Group) MemberCount() int { return len(g.members) }
 
+// HasMember reports whether a member has this id.
+func (g *Group) HasMember(id string) bool { return g.members[id] != nil }
+
 // Subscribed reports whether a member subscribes to a topic.
 func (g *Group) Subscribed(topic string) bool { return g.subscribers[topic] > 0 }
 

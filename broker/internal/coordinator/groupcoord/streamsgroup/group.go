@@ -86,6 +86,9 @@ func unstoredEpoch() grouprecord.StreamsGroup {
 // MemberCount returns the number of members, including static members that have left for a while.
 func (g *Group) MemberCount() int { return g.members.Len() }
 
+// HasMember reports whether a member has this id.
+func (g *Group) HasMember(id string) bool { return g.members.ByID[id] != nil }
+
 // Next returns when Tick is due, or math.MaxInt64 for never.
 func (g *Group) Next() time.Duration { return min(g.members.Next(), g.delayedUntil) }
 

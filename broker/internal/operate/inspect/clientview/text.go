@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"gregor/broker/internal/core/activity"
+	"gregor/broker/internal/core/api"
 	"gregor/broker/internal/core/prose"
 	"gregor/broker/internal/core/relay"
 	"gregor/internal/limits/quota"
@@ -30,7 +31,7 @@ func Writers(ctx context.Context, c relay.Caller, topic string, replicas []int32
 	})
 	slices.SortStableFunc(writers, func(a, b *protocol.ApplicationTraffic) int { return cmp.Compare(b.BytesIn, a.BytesIn) })
 	var clauses, sentences []string
-	others := all.table.Others.Traffic
+	var others protocol.Traffic
 	for i, a := range writers {
 		if i < maxExplained {
 			clauses = append(clauses, writerClause(a))
@@ -45,9 +46,16 @@ func Writers(ctx context.Context, c relay.Caller, topic string, replicas []int32
 		clauses = append(clauses,
 			"applications whose names need DESCRIBE on the cluster wrote "+prose.Bytes(all.hidden.BytesIn))
 	}
+	if lumped := all.table.Others.BytesIn; lumped > 0 {
+		clauses = append(clauses, "the writers of "+prose.Bytes(lumped)+
+			" are not known, because there were too many applications or topics to keep apart")
+	}
 	if len(clauses) > 0 {
 		sentences = append(sentences, fmt.Sprintf("In the last %s, %s.", spanOf(all.covered), strings.Join(clauses, "; ")))
 		sentences = append(sentences, all.startNotes(all.covered-time.Minute)...)
+	}
+	if all.table.TopicsCut {
+		sentences = append(sentences, "Clients have used too many topics to count them all, so small writes may be missing.")
 	}
 	for _, s := range all.silent {
 		if slices.Contains(replicas, s.Broker) {
@@ -82,6 +90,7 @@ func spanOf(d time.Duration) string { return prose.Duration(max(d.Truncate(time.
 
 // Reader is a member of a group.
 type Reader struct {
+	Principal      api.Principal // zero while it is not known, which fits no application
 	ClientID, Host string
 	Topics         []string
 }
@@ -126,13 +135,16 @@ func Throttled(
 }
 
 // waitingReader returns a reader that a throttle has slowed down. Many applications keep the client id of their
-// library, so the host and the topics must fit too.
+// library, so the user, the host and the topics must fit too.
 func waitingReader(a *protocol.ApplicationTraffic, t protocol.Throttle, readers []Reader) (Reader, bool) {
 	slowsReads := t.Quota.Key == quota.Consume.String() || t.Quota.Key == quota.Request.String()
 	if !slowsReads || t.Millis < leastThrottle.Milliseconds() {
 		return Reader{}, false
 	}
 	for _, r := range readers {
+		if r.Principal.String() != a.Principal {
+			continue
+		}
 		// One large batch can cost a wait that is longer than the span, so the application need not have any topic.
 		mayReadTopic := len(a.Topics) == 0 || slices.ContainsFunc(a.Topics, func(used protocol.TopicTraffic) bool {
 			return used.BytesOut > 0 && slices.Contains(r.Topics, used.Topic)

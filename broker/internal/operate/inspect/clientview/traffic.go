@@ -157,11 +157,9 @@ func present(a protocol.ApplicationTraffic) protocol.ApplicationTraffic {
 	a.Topics, a.Throttles = append([]protocol.TopicTraffic{}, a.Topics...), append([]protocol.Throttle{}, a.Throttles...)
 	slices.SortStableFunc(a.Topics, func(a, b protocol.TopicTraffic) int { return cmp.Compare(b.Bytes(), a.Bytes()) })
 	slices.SortStableFunc(a.Throttles, func(a, b protocol.Throttle) int { return cmp.Compare(b.Millis, a.Millis) })
-	// A count of records that were read is corrected afterwards, and the span may hold only the correction.
-	a.RecordsOut, a.LastActive = max(a.RecordsOut, 0), a.LastActive.UTC()
+	a.LastActive = a.LastActive.UTC()
 	for i := range a.Topics {
-		t := &a.Topics[i]
-		t.RecordsOut, t.LastWrite = max(t.RecordsOut, 0), t.LastWrite.UTC()
+		a.Topics[i].LastWrite = a.Topics[i].LastWrite.UTC()
 	}
 	for i := range a.Throttles {
 		a.Throttles[i].Last = a.Throttles[i].Last.UTC()
@@ -175,9 +173,9 @@ func (all *clusterTraffic) notes(v viewer) []string {
 		notes = append(notes, "Only your own user's applications are named. The others need DESCRIBE on the cluster.")
 	}
 	if lumped := all.table.Others; lumped.Bytes() > 0 {
-		notes = append(notes, fmt.Sprintf("There were more than %d applications, so the least busy are only added up: "+
-			"they wrote %s and read %s. That may include a part of a listed one.",
-			activity.MaxApplications, prose.Bytes(lumped.BytesIn), prose.Bytes(lumped.BytesOut)))
+		notes = append(notes, fmt.Sprintf("There were too many applications or topics to keep apart, so the least busy "+
+			"are only added up: they wrote %s and read %s. That may include a part of a listed one.",
+			prose.Bytes(lumped.BytesIn), prose.Bytes(lumped.BytesOut)))
 	}
 	if all.table.TopicsCut {
 		notes = append(notes, "The applications used too many topics to keep apart, so their smallest uses are left out.")

@@ -24,7 +24,8 @@ type brokerTraffic struct {
 	Applications []*protocol.ApplicationTraffic
 	Others       protocol.Traffic // of the applications that it has not kept apart
 	// Hidden is the traffic with the query's topic of the applications that the user may not see.
-	Hidden        protocol.Traffic
+	Hidden protocol.Traffic
+	// TopicsCut reports that the sum for the query's topic may be too low, or without one that lists of topics are cut.
 	TopicsCut     bool
 	CoveredMillis int64
 }
@@ -52,7 +53,11 @@ func (c Config) traffic(_ context.Context, req api.Request, scope trafficScope) 
 		if v.seesAll || scope.Topic != "" {
 			sum.AddToOthers(new(narrow(step.Others, scope.Topic)))
 		}
-		out.TopicsCut = out.TopicsCut || step.TopicsCut
+		if scope.Topic == "" {
+			out.TopicsCut = out.TopicsCut || step.TopicsCut
+		} else {
+			out.TopicsCut = out.TopicsCut || step.TopicTotalsCut
+		}
 	})
 	for _, a := range sum.Applications() {
 		v.redact(a)

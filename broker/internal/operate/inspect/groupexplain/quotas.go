@@ -16,7 +16,7 @@ type throttling struct{ found, unknown []string }
 func (t *throttling) asker(ctx context.Context, broker, user relay.Caller, g groupview.Group) func() error {
 	var readers []clientview.Reader
 	for _, m := range g.Members {
-		reader := clientview.Reader{ClientID: m.ClientID, Host: m.Host}
+		reader := clientview.Reader{Principal: m.Principal, ClientID: m.ClientID, Host: m.Host}
 		for _, assigned := range m.Assignment {
 			reader.Topics = append(reader.Topics, assigned.Topic)
 		}

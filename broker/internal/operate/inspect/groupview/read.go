@@ -62,6 +62,8 @@ type Member struct {
 	// These are set in a streams group, for a user who may describe all its topics.
 	ProcessID string `json:"process_id,omitempty"`
 	Tasks     *Tasks `json:"tasks,omitempty"`
+	// Principal is that of groupcoord.Member. It does not leave the coordinator.
+	Principal api.Principal `json:"-"`
 }
 
 // Assignment is the partitions of one topic that a member has, sorted.
@@ -210,7 +212,10 @@ func hostOf(m groupcoord.Member) string { return strings.TrimPrefix(m.Host, "/")
 func (v *survey) visibleMembers(members []groupcoord.Member) []Member {
 	out := make([]Member, len(members))
 	for i, m := range members {
-		out[i] = Member{ID: m.ID, InstanceID: m.InstanceID, ClientID: m.ClientID, Host: hostOf(m), Assignment: []Assignment{}}
+		out[i] = Member{
+			ID: m.ID, InstanceID: m.InstanceID, ClientID: m.ClientID, Host: hostOf(m), Principal: m.Principal,
+			Assignment: []Assignment{},
+		}
 		for _, a := range m.Assignment {
 			if len(a.Partitions) > 0 && v.topic(a.Topic) != nil {
 				sorted := slices.Compact(slices.Sorted(slices.Values(a.Partitions)))
