@@ -12,14 +12,13 @@ import (
 // limits are the sizes of chunks.
 type limits struct {
 	minBytes   int64 // of the active segment, before a chunk is built for them
-	tinyBytes  int64 // a chunk that covers less is merged with the next, as soon as that is as long
 	maxBytes   int64 // of the segment; the last batch may exceed it
 	maxEntries int
 }
 
 func defaultLimits() limits {
-	minBytes := invariants.Threshold[int64]("key-index", 16<<10, 2<<10)
-	return limits{minBytes: minBytes, tinyBytes: 32 * minBytes, maxBytes: 64 << 20, maxEntries: maxEntries}
+	minBytes := invariants.Threshold[int64]("key-index", 512<<10, 2<<10)
+	return limits{minBytes: minBytes, maxBytes: 64 << 20, maxEntries: maxEntries}
 }
 
 // builder makes chunks, and keeps its buffers from one to the next.

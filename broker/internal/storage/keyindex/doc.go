@@ -3,6 +3,7 @@
 // A segment's index is a file beside it, such as 00000000000000000000.keyindex. It is a row of chunks, each of
 // which covers the next batches of the segment and maps hashes of their keys to offsets. The active segment gets short
 // chunks as it grows, and these are built again as one when they add up. Every replica builds its own.
+// What is too little for a chunk has a filter of 4 KiB in memory.
 //
 // An index never decides that a record has a key, only where a search has to read. Whatever is in doubt is read:
 //

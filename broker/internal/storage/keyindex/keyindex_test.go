@@ -3,7 +3,6 @@ package keyindex
 import (
 	"bytes"
 	"fmt"
-	"math/bits"
 	"math/rand/v2"
 	"slices"
 	"syscall"
@@ -107,6 +106,7 @@ func TestIndexEqualsScan(t *testing.T) {
 			m := newModel(t, crashfs.New())
 			keys := testKeys()
 			for step := range 60 {
+				m.builder.minBytes = 300 << (step % 6) // the larger ones leave tails
 				what := m.change(r, step)
 				m.wantScan(what, m.all(), keys[r.IntN(len(keys))])
 				if r.IntN(3) > 0 { // otherwise changes pile up, as they do while Kafka runs on the directory
@@ -270,15 +270,36 @@ func FuzzFile(f *testing.F) {
 	})
 }
 
-func TestASlowProducerLeavesFewChunks(t *testing.T) {
+func TestATailSparesReadingWithoutAFile(t *testing.T) {
 	m := newModel(t, crashfs.New())
-	m.builder.limits = limits{minBytes: 300, tinyBytes: 1 << 20, maxBytes: 1 << 20, maxEntries: 1000}
-	for i := range 23 {
-		m.writeKeys(fmt.Sprintf("%02d", i))
+	m.builder.minBytes = 1 << 20
+	for i := range 20 {
+		m.writeKeys(fmt.Sprint(i))
+		m.wantRead("none", 1)
 		m.catchUp()
 		m.wantRead("none", 0)
-		if _, list := m.indexOf(m.log.SegmentIDs()[0]); len(list) != bits.OnesCount(uint(i+1)) {
-			t.Fatalf("%d batches are in %d chunks", i+1, len(list))
+		m.wantScan("a write", m.all(), []byte("0"), fmt.Append(nil, i))
+	}
+	if files := m.files(); len(files) > 0 {
+		t.Errorf("there are the files %v", files)
+	}
+}
+
+func TestAFullTailRulesOutMostKeys(t *testing.T) {
+	var full tail
+	for i := range maxTailKeys {
+		full.add(&chunk{header: header{To: 9}}, []uint64{uint64(hashOf(fmt.Appendf(nil, "order-%d", i))) << 32})
+	}
+	const tries = 10_000
+	present := 0
+	for i := range maxTailKeys + tries {
+		if full.lacks(hashOf(fmt.Appendf(nil, "order-%d", i)), 0) == 0 {
+			present++
+		} else if i < maxTailKeys {
+			t.Fatalf("key %d is ruled out", i)
 		}
+	}
+	if wrong := present - maxTailKeys; wrong > tries/40 {
+		t.Errorf("%d of %d absent keys are taken for present", wrong, tries)
 	}
 }

@@ -36,11 +36,19 @@ func (x *Indexer) Candidates(l *log.Log, within committed.Segment, key []byte) i
 			return yield(Candidate{committed.Segment{Span: span}, indexBytes})
 		}
 		index, list := x.indexOf(l.SegmentAt(rest.From))
-		if len(list) == 0 || rest.From < list[0].From {
+		if index == nil || rest.From < index.id.Base() {
 			offer(rest, 0)
 			return
 		}
-		if !offer(committed.Span{From: list[len(list)-1].To, To: rest.To}, 0) {
+		unindexed := max(list.next(index.id.Base()).From, rest.From)
+		lacking := index.tail.Load().lacks(hashOf(key), unindexed)
+		if !offer(committed.Span{From: lacking, To: rest.To}, 0) {
+			return
+		}
+		if lacking > unindexed && !offer(committed.Span{From: unindexed, To: unindexed}, 0) {
+			return
+		}
+		if len(list) == 0 {
 			return
 		}
 		file, err := x.FS.OpenRead(index.path())

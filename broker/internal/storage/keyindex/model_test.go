@@ -39,8 +39,7 @@ type model struct {
 func newModel(t *testing.T, fsys vfs.FS) *model {
 	m := &model{t: t, now: time.Unix(1e9, 0)}
 	m.builder = &builder{
-		limits: limits{minBytes: 300, tinyBytes: 900, maxBytes: 3000, maxEntries: 30},
-		source: source{pace: func() error { return nil }},
+		limits: limits{minBytes: 300, maxBytes: 3000, maxEntries: 30}, source: source{pace: func() error { return nil }},
 	}
 	m.open(fsys)
 	return m

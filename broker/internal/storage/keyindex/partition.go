@@ -119,7 +119,12 @@ func (p *partition) step(b *builder, x *segmentIndex, closed bool) (worked bool,
 		return true, x.remove()
 	}
 	keep, due := x.plan(b.limits, closed)
-	if !due || p.log.Err() != nil || p.DiskFull(filepath.Dir(p.log.Dir())) {
+	switch {
+	case p.log.Err() != nil, !due && closed:
+		return false, nil
+	case !due: // this does not count as work, or a steady producer would keep the indexer from resting
+		return false, x.extendTail(b)
+	case p.DiskFull(filepath.Dir(p.log.Dir())):
 		return false, nil
 	}
 	return true, x.extend(b, keep)

@@ -27,7 +27,8 @@ type segmentIndex struct {
 	id  log.SegmentID
 
 	published atomic.Pointer[chunks]
-	damaged   atomic.Bool // set by a lookup
+	tail      atomic.Pointer[tail] // may be nil
+	damaged   atomic.Bool          // set by a lookup
 
 	// For the indexer's goroutine.
 	loaded  bool
@@ -107,6 +108,7 @@ func (x *segmentIndex) load(from *source) error {
 
 func (x *segmentIndex) remove() error {
 	x.publish(nil)
+	x.tail.Store(nil)
 	if err := x.fs.Remove(x.path()); !errors.Is(err, fs.ErrNotExist) {
 		return err
 	}
@@ -114,7 +116,7 @@ func (x *segmentIndex) remove() error {
 }
 
 // plan returns the chunks after which another is to be built, if one is due. The short ones at the end are replaced
-// when they add up to a full one or the segment is closed, so that a busy log is read about twice at most.
+// when they add up to a full one or the segment is closed, so that a batch is read about twice at most.
 func (x *segmentIndex) plan(l limits, closed bool) (keep chunks, due bool) {
 	list, size := x.chunks(), x.id.Size()
 	full, entries := len(list), 0
@@ -125,39 +127,20 @@ func (x *segmentIndex) plan(l limits, closed bool) (keep chunks, due bool) {
 	switch {
 	case closed:
 		return list[:full], rest > 0 || len(list)-full > 1
-	case rest < l.minBytes:
+	case rest < l.minBytes && !x.tail.Load().isFull():
 		return nil, false
 	case size-list[:full].next(0).Pos >= l.maxBytes || entries >= l.maxEntries:
 		return list[:full], true
-	}
-	// A lookup reads each chunk, so a slow producer must not leave thousands. Doubling keeps the tiny ones few, and
-	// reads a batch once more for each time that its chunk doubles.
-	for len(list) > full {
-		last := list[len(list)-1]
-		if covered := last.End - last.Pos; covered >= l.tinyBytes || covered > size-last.End {
-			break
-		}
-		list = list[:len(list)-1]
 	}
 	return list, true
 }
 
 // extend builds the chunk that follows keep, and puts it in the place of any others.
 func (x *segmentIndex) extend(b *builder, keep chunks) error {
-	if err := b.source.open(x.log, x.id); err != nil {
-		return err
-	}
-	defer b.source.close()
 	s := keep.next(x.id.Base())
-	if s.Pos >= b.source.end {
-		return errGone // an append has raised the size, but not yet the log's end
-	}
-	encoded, err := b.build(s)
+	encoded, err := x.build(b, s)
 	if err != nil {
 		return err
-	}
-	if x.log.SegmentAt(x.id.Base()) != x.id {
-		return errGone
 	}
 	if len(encoded) > diskroom.Negligible {
 		room := x.log.Room().Open(diskroom.Addition, 0)
@@ -171,7 +154,24 @@ func (x *segmentIndex) extend(b *builder, keep chunks) error {
 		return err
 	}
 	x.publish(append(slices.Clip(keep), s))
+	x.tail.Store(nil)
 	return nil
+}
+
+// build is builder.build on this segment.
+func (x *segmentIndex) build(b *builder, s *chunk) ([]byte, error) {
+	if err := b.source.open(x.log, x.id); err != nil {
+		return nil, err
+	}
+	defer b.source.close()
+	if s.Pos >= b.source.end {
+		return nil, errGone // an append has raised the size, but not yet the log's end
+	}
+	encoded, err := b.build(s)
+	if err == nil && x.log.SegmentAt(x.id.Base()) != x.id {
+		err = errGone
+	}
+	return encoded, err
 }
 
 // write makes b the end of the file.
