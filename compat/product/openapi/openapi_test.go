@@ -61,8 +61,9 @@ func TestDescriptionMatchesTheBroker(t *testing.T) {
 			s.send(r.method, strings.Join(parts, "/"), r.body)
 		}
 	}
-	// These objects take a failed broker, a slow reader, a full disk and a cluster.
-	s.checker.wantEverythingSeen("UnavailableCoordinator", "Skipped", "WriteStop", "ReplicaMove", "AutomaticMoves")
+	// These objects take a failed broker, a slow reader, a full disk, a cluster, or from a minute to an hour of writes.
+	s.checker.wantEverythingSeen("UnavailableCoordinator", "Skipped", "WriteStop", "ReplicaMove", "AutomaticMoves",
+		"TopicGrowth", "DiskAlarm")
 }
 
 func tooLarge(limit int) string { return strings.Repeat(" ", limit+1) }
