@@ -25,7 +25,10 @@ func ClientsCommand(streams terminal.Streams) *cobra.Command {
 		Short:      "Show who writes, reads or is throttled (gregor only)",
 		Long: `Shows the busiest applications of the cluster, or of one topic, including those
 that have left. An application is the clients of one user whose ids differ only in
-numbers and UUIDs. Those of other users need DESCRIBE on the cluster.`,
+numbers and UUIDs. Those of other users need DESCRIBE on the cluster.
+
+The records read are estimated from the bytes and the offsets, so they include
+those that compaction has removed.`,
 		Example: `  gregor cluster clients
   gregor cluster clients orders --last 1h`,
 		Args: usage.Args,
