@@ -2,14 +2,13 @@ package outlook
 
 import "gregor/log"
 
-// leastNewKeys is the share below which compaction is taken to keep a replica level. The last batches of producers and
-// tombstones that wait for their time make the clean part vary a little.
-const leastNewKeys = 0.02
+// leastNewKeys is the share below which compaction is taken to keep a replica level. Values of different sizes, and
+// tombstones that wait for their time, make the clean part vary.
+const leastNewKeys = 0.1
 
 // compactions follows how much of its writes the compactions of a replica leave.
 type compactions struct {
-	// newKeys is the share that the latest one has left. It is 0 until there has been one.
-	newKeys float64
+	shares [2]float64 // that the latest two have left
 
 	last  compacted
 	known bool
@@ -34,10 +33,15 @@ func (c *compactions) note(now compacted) {
 		return
 	}
 	if taken := now.taken - c.last.taken; c.known && taken > 0 {
-		c.newKeys = min((now.clean-c.last.clean)/taken, 1)
-	}
-	if c.newKeys < leastNewKeys {
-		c.newKeys = 0
+		c.shares = [2]float64{c.shares[1], (now.clean - c.last.clean) / taken}
 	}
 	c.last, c.known = now, true
+}
+
+// newKeys returns the share of the writes that stays. One compaction is no evidence: to the first, every key is new.
+func (c *compactions) newKeys() float64 {
+	if share := min(c.shares[0], c.shares[1], 1); share >= leastNewKeys {
+		return share
+	}
+	return 0
 }

@@ -254,7 +254,7 @@ func (f *Forecaster) diskOf(space diskspace.Space, change Change) *disk {
 		if m == nil {
 			m = new(meter)
 		}
-		t.writes, t.newKeys = append(t.writes, m.clone()), append(t.newKeys, m.compactions.newKeys)
+		t.writes, t.newKeys = append(t.writes, m.clone()), append(t.newKeys, m.compactions.newKeys())
 	})
 	return d
 }

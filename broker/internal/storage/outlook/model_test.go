@@ -284,10 +284,27 @@ func TestNewKeysFillADisk(t *testing.T) {
 			c.note(compacted{below: int64(n), clean: gib + float64(n)*left*gib, taken: float64(n) * gib})
 		}
 		d := m.disk()
-		d.topics[0].logs[0].newKeys = c.newKeys
+		d.topics[0].logs[0].newKeys = c.newKeys()
 		o := d.describe(everything)
 		if o.State != want || (left > 0 && math.Abs(seconds(*o.FullInMs)*left*(600<<10)/d.room()-1) > 0.1) {
 			t.Errorf("if compaction leaves %v: got %+v, want %s", left, o, want)
+		}
+	}
+}
+
+func TestAFixedSetOfKeysIsNoGrowth(t *testing.T) {
+	for name, cleanSizes := range map[string][]float64{
+		"the first compaction": {0, 0.1, 0.1, 0.1},
+		"a snapshot":           {0, 1, 1, 1},
+		"values that vary":     {1, 1.03, 1.08, 1.12, 0.95},
+		"a second table":       {1, 1, 2, 2},
+	} {
+		var c compactions
+		for n, clean := range cleanSizes {
+			c.note(compacted{below: int64(n), clean: clean * gib, taken: float64(n) * gib})
+			if share := c.newKeys(); share > 0 {
+				t.Errorf("%s: after %d compactions, %v of the writes are taken to stay", name, n, share)
+			}
 		}
 	}
 }

@@ -182,8 +182,8 @@ func (r replicaLog) project(b maintenance.Bounds, l limits, rate float64) (c cur
 	return c, 0
 }
 
-// projectCompacted lets the replica grow until its next compaction, and from then on by the share of its writes that the
-// last compaction has left.
+// projectCompacted lets the replica grow until its next compaction, and from then on by the share of its writes that
+// compactions leave.
 func (r replicaLog) projectCompacted(b maintenance.Bounds, rate, segmentTime, keptTime float64) (curve, float64) {
 	conf := b.Config
 	dirtyTime := never()

@@ -1,6 +1,7 @@
 package outlook
 
 import (
+	"cmp"
 	"fmt"
 	"math"
 	"slices"
@@ -88,7 +89,7 @@ func (p projection) cause(visible Visible) string {
 		case f.topic == nil:
 			clause = "files other than the logs grow by " + Rate(f.pace.rate)
 		case visible(f.topic.name):
-			clause = f.topic.name + " grows by " + Rate(f.pace.rate) + " " + Destination(f.growth().LevelBytes)
+			clause = f.topic.name + " grows by " + Rate(cmp.Or(f.endless, f.pace.rate)) + " " + Destination(f.growth().LevelBytes)
 		}
 		if !slices.Contains(clauses, clause) {
 			clauses = append(clauses, clause)
