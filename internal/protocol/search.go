@@ -39,8 +39,8 @@ type SearchQuery struct {
 	// EveryEncoding makes KeyAsShown find the keys that any schema decodes to Key, also beside a key with those very
 	// bytes. That takes a scan.
 	EveryEncoding bool `json:"every_encoding,omitempty"`
-	// PackedLimit asks for up to this many records, which are packed; see EncodeAnswer. It may exceed the highest Limit.
-	// A broker goes by Limit instead if Decode is set, or if it runs release 0.8.
+	// PackedLimit asks for up to this many records, which are packed; see EncodeAnswer. It may exceed the highest
+	// Limit. A broker goes by Limit instead if Decode is set, or if it runs release 0.8.
 	PackedLimit int `json:"packed_limit,omitempty"`
 }
 

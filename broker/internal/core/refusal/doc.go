@@ -3,7 +3,8 @@
 //
 // [ReasonOf] decides for each error code whether clients get over it, or it lasts until a person acts. [Log.Answered]
 // applies that to the responses of all APIs. The handlers of writes call [Log.Add] themselves, because they know more
-// than the code, and so does a handler whose response cannot carry the cause. The schema registry does too (registry.go).
+// than the code, and so does a handler whose response cannot carry the cause. The schema registry does too
+// (registry.go).
 //
 // Each [Reason] has its fix, and says how often it must occur to be a problem. A refused write may be a lost record, so
 // it stays a problem for a while (alarm.go). Any other refusal is one only while it goes on (series.go), and its

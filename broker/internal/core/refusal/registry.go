@@ -25,8 +25,8 @@ func (r Reason) registryRule() (rule, bool) {
 	return rule{}, false
 }
 
-// stopsWriter reports whether an application could not register its schema. That is a refused write: it has no record to
-// send, and may never try again.
+// stopsWriter reports whether an application could not register its schema. That is a refused write: it has no record
+// to send, and may never try again.
 func (s *Summary) stopsWriter() bool { return s.Request == Registration && s.Stake == Work }
 
 // Succeeded ends the refusal of a request that Answered does not see. r needs only its request, names and purpose.

@@ -192,8 +192,8 @@ func (w *worker) reportGaps() {
 	w.jobs[aboutLackingState].Report(w.stored().errorOf(withoutCommands(others)))
 }
 
-// withoutCommands is for health, which cannot add the reader's flags to the error of a job. Its fix leads to the status,
-// which has the commands.
+// withoutCommands is for health, which cannot add the reader's flags to the error of a job. Its fix leads to the
+// status, which has the commands.
 func withoutCommands(gaps []inventory.Gap) []inventory.Gap {
 	gaps = slices.Clone(gaps)
 	for i := range gaps {

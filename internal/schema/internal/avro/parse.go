@@ -99,7 +99,8 @@ func validate(documents []any) error {
 		}
 		whole = map[string]any{"type": "record", "name": "(references)", "fields": fields}
 	}
-	// The names are left to read, which does not check namespaces: older versions of Java's library allow hyphens there.
+	// The names are left to read, which does not check namespaces: older versions of Java's library allow hyphens
+	// there.
 	_, err := avro.Parse(jsondoc.Print(whole), avro.WithLaxNames(nil))
 	return err
 }

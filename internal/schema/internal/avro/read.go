@@ -12,8 +12,8 @@ import (
 	"gregor/internal/schema/internal/limit"
 )
 
-// Defaults and logical types are hidden from the library in these extra properties. It would expand defaults without a limit,
-// and refuse invalid defaults and decimals, which Java's library ignores and real schemas have.
+// Defaults and logical types are hidden from the library in these extra properties. It would expand defaults without a
+// limit, and refuse invalid defaults and decimals, which Java's library ignores and real schemas have.
 const (
 	hiddenDefault = "hidden default"
 	hiddenLogical = "hidden logicalType"

@@ -26,15 +26,16 @@ type Tracker struct {
 	resets uint8 // in a row, up to maxResets
 }
 
-// maxResets is how many resets in a row an operator is expected to make. More are the commits of a consumer that assigns
-// partitions to itself, in a group that once had members.
+// maxResets is how many resets in a row an operator is expected to make. More are the commits of a consumer that
+// assigns partitions to itself, in a group that once had members.
 const maxResets = 3
 
 // NewTracker returns the Tracker for a first commit.
 func NewTracker(commit Point) Tracker { return Tracker{Moved: commit.At, Base: commit, Recent: commit} }
 
 // Commit takes the next commit, which replaces the offset previous. foreign says that it does not seem to be the
-// consumer's. Such a commit is a reset, and so is one that goes back. A reset says nothing about the rate or the rhythm.
+// consumer's. Such a commit is a reset, and so is one that goes back. A reset says nothing about the rate or the
+// rhythm.
 func (t *Tracker) Commit(previous int64, commit Point, foreign bool) {
 	if commit.At < t.Recent.At {
 		*t = NewTracker(commit) // the clock was set back

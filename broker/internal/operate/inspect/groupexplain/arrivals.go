@@ -54,8 +54,8 @@ type flow struct {
 	pace               pace
 }
 
-// alarmSpan returns the time over which produced and finished are measured. Half of the wait leaves out the burst that a
-// backfill began with, and evens out later ones.
+// alarmSpan returns the time over which produced and finished are measured. Half of the wait leaves out the burst that
+// a backfill began with, and evens out later ones.
 func (f flow) alarmSpan() time.Duration { return min(max(f.waited/2, grouphistory.Window), time.Hour) }
 
 // waitText puts a wait of the next record into words.

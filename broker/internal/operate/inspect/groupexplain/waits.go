@@ -82,8 +82,8 @@ func (f *facts) lookBackAt(p *groupview.Partition) []int64 {
 	if !committed || f.flows[key(p)].waited < minUsualWait {
 		return nil
 	}
-	// The offset before a commit may be a transaction marker. The next record is measured again, so that all ages are of
-	// one moment.
+	// The offset before a commit may be a transaction marker. The next record is measured again, so that all ages are
+	// of one moment.
 	return []int64{commit.Offset - 1, commit.Offset - 2, commit.Base.Offset - 1, commit.Base.Offset - 2, commit.Offset}
 }
 

@@ -20,7 +20,8 @@ import (
 const (
 	// MaxRecords is the most records that a page or a step of a search can have.
 	MaxRecords = 1000
-	// maxPackedRecords replaces MaxRecords if the records are packed. With short steps, large batches are read many times.
+	// maxPackedRecords replaces MaxRecords if the records are packed. With short steps, large batches are read many
+	// times.
 	maxPackedRecords = 16 << 10
 	// MaxPageBytes limits their keys, values and headers together. The first record may exceed it.
 	MaxPageBytes = 4 << 20

@@ -50,8 +50,8 @@ func selectTopics(
 // shownRows is how many partitions a table lists. JSON has all of them.
 const shownRows = 20
 
-// shown returns the items that get a row, and counts the others by topic. If not all fit, the topics take turns, and the
-// internal ones come last, so that no topic hides another.
+// shown returns the items that get a row, and counts the others by topic. If not all fit, the topics take turns, and
+// the internal ones come last, so that no topic hides another.
 func shown[T any](items []T, id func(T) placement.ID) (rows []T, left map[string]int) {
 	turns, taken := make([]int, len(items)), map[string]int{}
 	order := make([]int, len(items))
