@@ -142,6 +142,7 @@ func TestThrottledTimeIsTheTimeThatHasPassed(t *testing.T) {
 		if got := l.ThrottledTimes()[protocol.ClientQuota{Key: "producer_byte_rate", User: quota.Default}]; got != 4*time.Minute {
 			t.Errorf("both connections have waited for %v", got)
 		}
+		synctest.Wait() // the timer's goroutine writes the log after it has unlocked the ledger
 		if n := strings.Count(lines.String(), "a quota throttles"); n != 1 || l.timer != nil {
 			t.Errorf("%d lines in the log, and the timer is %v", n, l.timer)
 		}
