@@ -93,33 +93,6 @@ func (w *world) checkApplicationIn(s scope) {
 	w.failf("%w; health reports %q", violation, problems)
 }
 
-// dropResponses breaks the connections of the application after the brokers have acted on its requests.
-func (r *run) dropResponses(*node) {
-	if r.app != nil {
-		r.app.DropResponses(true)
-		defer r.app.DropResponses(false)
-	}
-	r.hold()
-}
-
-// flap kills and restarts a node again and again, so that each fault meets clients that are recovering from the last.
-func (r *run) flap(n *node) {
-	if r.app != nil {
-		r.app.DropResponses(true)
-		defer r.app.DropResponses(false)
-	}
-	for range 8 {
-		if clean := r.random.IntN(2) == 0; clean && n.process.serving.Load() {
-			r.shutDown(n)
-		}
-		r.kill(n)
-		r.sleep(r.between(0, time.Second))
-		r.start(n)
-		r.sleep(r.between(0, 5*time.Second))
-		r.rush()
-	}
-}
-
 // offloaded reports whether offset 0 of the tiered topic has left all disks.
 func (r *run) offloaded() bool {
 	return !slices.ContainsFunc(r.nodes, func(n *node) bool {

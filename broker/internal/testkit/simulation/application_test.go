@@ -37,11 +37,11 @@ func TestApplicationSurvivesFaultsOfASingleBroker(t *testing.T) {
 	for seed := range seedtest.Range(t, 1) {
 		t.Run(fmt.Sprint("seed=", seed), func(t *testing.T) {
 			result := simulate(t, onOneBroker(func(r *run) {
-				for _, f := range r.schedule(names) {
-					r.survive(f)
+				for _, name := range schedule(r.random, names, *maxFaults) {
+					r.survive(name)
 				}
 				r.checkApplication()
-			}), Options{Seed: seed, MaxFaults: *maxFaults})
+			}), Options{Seed: seed})
 			if result.Violation != nil {
 				report(t, seed, result)
 			}

@@ -57,7 +57,7 @@ func (h *history) decode(r reading) (map[*entry][]sighting, error) {
 		}
 		b := log[:min(header.Size(), len(log))]
 		log = log[len(b):]
-		if err := errors.Join(batch.Verify(b), reader.Reset(b, 0)); err != nil {
+		if err := errors.Join(batch.Verify(b), reader.Reset(b, 0), h.checkBatch(header)); err != nil {
 			return nil, err
 		}
 		if header.Control() {

@@ -1,6 +1,7 @@
 package simulation
 
 import (
+	"cmp"
 	"errors"
 	"sync"
 	"time"
@@ -26,17 +27,11 @@ type availability struct {
 	longest time.Duration
 }
 
-// begin starts the measurement for a fault.
-func (a *availability) begin(f fault) {
+// begin starts a measurement with a limit for the waits, and a timeout for the writers' requests.
+func (a *availability) begin(limit, timeout time.Duration) {
 	a.mu.Lock()
 	defer a.mu.Unlock()
-	a.timeout, a.limit, a.longest = defaultTimeout, maxWait, 0
-	if f.multiple {
-		a.limit = promisedWait
-	}
-	if f.silent || f.multiple {
-		a.timeout = 2 * shortTimeout
-	}
+	a.limit, a.timeout, a.longest = limit, timeout, 0
 }
 
 // suspend lifts the limit until resume, for faults that may leave too few sound nodes.
@@ -46,18 +41,20 @@ func (a *availability) suspend() {
 	a.limit = 0
 }
 
-// resume gives every producer promisedWait from now on.
+// resume gives every producer promisedWait from now on, if the limit was lifted.
 func (a *availability) resume() {
 	a.mu.Lock()
 	defer a.mu.Unlock()
-	a.limit, a.from = promisedWait, time.Now()
+	if a.limit == 0 {
+		a.limit, a.from = promisedWait, time.Now()
+	}
 }
 
 // patience returns how long a client may have to wait.
 func (a *availability) patience() time.Duration {
 	a.mu.Lock()
 	defer a.mu.Unlock()
-	return max(a.limit, maxWait)
+	return cmp.Or(a.limit, promisedWait)
 }
 
 // end returns the longest wait since begin.
@@ -70,8 +67,7 @@ func (a *availability) end() time.Duration {
 	return a.longest
 }
 
-// requestTimeout returns how long a producer waits for a response. That is longer than maxWait, so a broker that cannot
-// work has to say so. Only from a machine that has gone silent must a client turn away by itself.
+// requestTimeout returns how long a producer waits for a response.
 func (a *availability) requestTimeout() time.Duration {
 	a.mu.Lock()
 	defer a.mu.Unlock()
@@ -88,17 +84,6 @@ func (a *availability) waited(since time.Time) (tooLong bool) {
 	wait := min(time.Since(since), time.Since(a.from))
 	a.longest = max(a.longest, wait)
 	return wait > a.limit
-}
-
-// watchProducers fails the run as soon as a producer has waited for too long.
-func (r *run) watchProducers() {
-	for r.sleep(time.Second / 2) {
-		for _, p := range r.partitions() {
-			if since, cause := p.waiting(); cause != nil && r.availability.waited(since) {
-				r.failf("%w: %s has taken no write for %v: %v", kindOfWait(cause), p, r.availability.patience(), cause)
-			}
-		}
-	}
 }
 
 // kindOfWait returns the violation of a producer that has waited for too long. A leader that keeps rejecting the next

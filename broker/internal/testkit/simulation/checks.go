@@ -1,7 +1,6 @@
 package simulation
 
 import (
-	"bytes"
 	"cmp"
 	"errors"
 	"fmt"
@@ -13,9 +12,6 @@ import (
 	"strings"
 	"time"
 
-	"github.com/twmb/franz-go/pkg/kmsg"
-
-	"gregor/broker/internal/testkit/kafkatest"
 	"gregor/log/batch"
 	"gregor/log/vfs"
 )
@@ -78,54 +74,6 @@ const (
 	everything scope = true
 )
 
-// checkServed reads every partition as a consumer does.
-func (r *run) checkServed(s scope) {
-	for _, p := range r.partitions() {
-		acked := p.acknowledged()
-		if s == everything {
-			p.served = 0
-		}
-		r.await(ErrRecords, fmt.Sprint("reading ", p), r.availability.patience(), func() error {
-			log, err := r.consume(p, p.offsetAfter(p.served))
-			if err != nil {
-				return err
-			}
-			if err := p.verify(log, p.served, 0); err != nil {
-				r.failf("%w: a consumer finds that %w", ErrRecords, err)
-			}
-			return p.verify(log, p.served, acked) // the high watermark of a new leader may lag for a moment
-		})
-		p.served = acked
-	}
-}
-
-// consume returns the batches of a partition from an offset up to its high watermark.
-func (r *run) consume(p *partition, offset int64) (log []byte, err error) {
-	leader, err := r.admin.findLeader(r.ctx, p)
-	if err != nil {
-		return nil, err
-	}
-	for {
-		req := kafkatest.FetchRequest(p.topic, p.index, offset, 0)
-		resp, err := ask[*kmsg.FetchResponse](r.ctx, r.admin, leader, shortTimeout, req)
-		if err != nil {
-			return nil, err
-		}
-		got := resp.Topics[0].Partitions[0]
-		if got.ErrorCode != 0 || len(got.RecordBatches) == 0 {
-			return log, refusal(leader, got.ErrorCode)
-		}
-		log = append(log, got.RecordBatches...)
-		for rest := got.RecordBatches; len(rest) > 0; {
-			header, err := batch.ReadHeader(rest)
-			if err != nil || header.BaseOffset != offset || header.Size() > len(rest) {
-				return log, nil // for verify to explain
-			}
-			offset, rest = header.LastOffset()+1, rest[header.Size():]
-		}
-	}
-}
-
 func (n *node) dirIn(logDir string, p *partition) string { return filepath.Join(logDir, p.String()) }
 
 // partitionDir returns the directory of a replica, in the first log directory unless another has it.
@@ -176,40 +124,6 @@ func (n *node) readFrom(p *partition, offset int64) (log []byte, err error) {
 	return log, err
 }
 
-// checkStored compares the replicas of a partition with what was sent, and with each other, leader epochs included.
-func (r *run) checkStored(p *partition, s scope) error {
-	acked := p.acknowledged()
-	if s == everything {
-		p.stored = 0
-	}
-	m, err := r.admin.metadata(r.ctx, r.admin.anyNode())
-	if err != nil {
-		return err
-	}
-	replicas := describe(m, p).Replicas
-	var longest []byte
-	for _, n := range r.nodes {
-		if !slices.Contains(replicas, n.id) {
-			continue
-		}
-		log, err := n.readFrom(p, p.offsetAfter(p.stored))
-		if err == nil {
-			err = p.verify(log, p.stored, acked)
-		}
-		if err != nil {
-			return fmt.Errorf("on the disk of %s: %v", n.name(), err)
-		}
-		if len(log) > len(longest) {
-			longest, log = log, longest
-		}
-		if !bytes.HasPrefix(longest, log) {
-			return fmt.Errorf("%s on %s has other leader epochs than another of the replicas %v", p, n.name(), replicas)
-		}
-	}
-	p.stored = acked
-	return nil
-}
-
 // checkNoLeftovers checks that no disk has a replica of a deleted topic, or one that has moved away.
 func (r *run) checkNoLeftovers() error {
 	m, err := r.admin.metadata(r.ctx, r.admin.anyNode())
@@ -237,11 +151,8 @@ func (r *run) checkNoLeftovers() error {
 	return nil
 }
 
-// awaitStored waits until the disks hold the correct replicas, and no others.
-func (r *run) awaitStored(s scope) {
-	for _, p := range r.partitions() {
-		r.await(ErrNotRepaired, "making the replicas equal", recoveryTime, func() error { return r.checkStored(p, s) })
-	}
+// awaitStored waits until the replicas on the disks agree, and the disks hold no others.
+func (r *drawnRun) awaitStored(s scope) {
 	r.awaitAgreement("making the replicas agree", recoveryTime, s)
 	r.await(ErrNotRepaired, "deleting old replicas", recoveryTime, r.checkNoLeftovers)
 }

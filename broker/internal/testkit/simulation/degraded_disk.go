@@ -26,12 +26,8 @@ func (d *degradation) delay() time.Duration {
 	return 0
 }
 
-// degradedDisk is slowDisk with a few tens of milliseconds.
-func (r *run) degradedDisk(*node) {
-	r.doWithoutDisk(func(d *disk) *atomic.Bool { return &d.degraded.slow })
-}
+// degrade is slowDown with a few tens of milliseconds.
+func (d *disk) degrade() { d.setUntilRepair(&d.degraded.slow) }
 
-// stallingDisk is slowDisk with a disk that is fast between its stalls.
-func (r *run) stallingDisk(*node) {
-	r.doWithoutDisk(func(d *disk) *atomic.Bool { return &d.degraded.stalling })
-}
+// stallNowAndThen is slowDown for a disk that is fast between its stalls.
+func (d *disk) stallNowAndThen() { d.setUntilRepair(&d.degraded.stalling) }

@@ -49,11 +49,12 @@ func disasters() map[string]func(*disaster) {
 }
 
 // RunRestores destroys all disks under the application, and restores it from the store. It does so once for each of
-// sizes after the first, which are the numbers of nodes and must not grow. It must be called like Run.
+// sizes after the first, which are the numbers of nodes and must not grow. It must be called like
+// RunDrawn.
 func RunRestores(o Options, sizes ...int) Result {
 	o.Application = true
 	w := newWorld(o)
-	faults := w.schedule(passingFaults())
+	faults := schedule(w.random, passingFaults(), 0)
 	r := w.startCluster(sizes[0])
 	w.check(w.app.Install(w.ctx, r.addresses()))
 	r.startApplication()

@@ -43,7 +43,7 @@ type disk struct {
 
 // newDiskOf returns a disk for the next process of a node.
 func (r *run) newDiskOf(n *node, stored *crashfs.FS) *disk {
-	seed, slowReads := r.random.Uint64(), r.options.Readers
+	seed, slowReads := n.random.Uint64(), r.options.Readers
 	reads := newLatency(seed, readTime)
 	d := &disk{FS: faultfs.New(stored), stored: stored, random: rand.New(rand.NewPCG(seed, 0))}
 	d.fuse.released = make(chan struct{})
@@ -73,6 +73,10 @@ func (d *disk) syncTime() time.Duration {
 	if d.slow.Load() {
 		return slowSyncTime
 	}
+	return d.soundSyncTime()
+}
+
+func (d *disk) soundSyncTime() time.Duration {
 	d.mu.Lock()
 	defer d.mu.Unlock()
 	return 1 + time.Duration(d.random.Int64N(int64(maxSyncTime)))
@@ -114,9 +118,11 @@ func (d *disk) fill() {
 }
 
 // slowDown makes syncs slow until repair.
-func (d *disk) slowDown() {
-	d.slow.Store(true)
-	d.onRepair(func() { d.slow.Store(false) })
+func (d *disk) slowDown() { d.setUntilRepair(&d.slow) }
+
+func (d *disk) setUntilRepair(fault *atomic.Bool) {
+	fault.Store(true)
+	d.onRepair(func() { fault.Store(false) })
 }
 
 func (d *disk) isFaulty() bool {

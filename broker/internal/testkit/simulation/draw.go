@@ -22,6 +22,8 @@ const (
 	classicGroup  workload = "classic group"
 	consumerGroup workload = "consumer group"
 	queue         workload = "queue"
+	// leaderAcks has writers without transactions send a few batches with acks=1 before each one with acks=all.
+	leaderAcks workload = "acks=1"
 	// transactionalWriters adds a reader, and makes all consumers read_committed.
 	transactionalWriters workload = "transactional writers"
 	// delays has the topics that are neither compacted nor tiered deliver to others, and adds a reader of those.
@@ -35,8 +37,11 @@ const (
 // maxHold is the longest time for which a fault lasts.
 const maxHold = 30 * time.Second
 
-// draw is all that a seed of RunDrawn chooses before its cluster starts.
+// draw is all that a seed chooses before its cluster starts.
 type draw struct {
+	// standard says that the setup is pinned to that of standardDraw.
+	standard bool
+
 	nodes   int
 	racks   string // has a letter for each node, or is empty
 	logDirs int
@@ -172,7 +177,7 @@ func (d *draw) drawTopic(random *rand.Rand, name string) topicDraw {
 
 func (d *draw) drawFaults(random *rand.Rand, faults []string) {
 	var possible []string
-	for _, f := range overlappingFaults() {
+	for _, f := range allFaults() {
 		if f.needs == nil || f.needs(d) {
 			possible = append(possible, f.name)
 		}
@@ -206,7 +211,7 @@ func (d *draw) drawRounds(random *rand.Rand) {
 func (d *draw) drawRound(random *rand.Rand) round {
 	upTo := func(seconds ...time.Duration) time.Duration {
 		limit := pick(random, seconds) * time.Second
-		return time.Duration(random.Int64N(int64(limit))).Round(time.Millisecond)
+		return upTo(random, limit).Round(time.Millisecond)
 	}
 	r := round{rest: upTo(2, 10, 70)}
 	if random.IntN(3) > 0 {

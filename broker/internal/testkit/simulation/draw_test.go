@@ -130,8 +130,11 @@ func TestDrawnValuesAreAllowed(t *testing.T) {
 
 func TestSeedsDrawEveryFaultActionAndKey(t *testing.T) {
 	missing := map[string]bool{}
-	for _, f := range overlappingFaults() {
+	for _, f := range allFaults() {
 		missing[f.name] = true
+	}
+	for _, name := range slices.Concat(survivedAlone(), lastingFaults()) {
+		delete(missing, name) // a pinned draw has it
 	}
 	for _, a := range actions() {
 		missing[a.name] = true

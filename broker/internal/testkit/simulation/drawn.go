@@ -40,6 +40,8 @@ type drawnRun struct {
 	// destroyed says that a node has lost data, and outageBesideDestruction that another fault has followed.
 	destroyed, outageBesideDestruction bool
 	focus                              *history // may be nil
+	// alone is the fault of a round in the standard setup.
+	alone Survived
 	// watchesOffline says that the operator holds unclean elections.
 	watchesOffline bool
 	// everMayGoBack says that mayGoBack has been set.
@@ -82,10 +84,12 @@ type drawnRun struct {
 }
 
 // RunDrawn draws a setup, settings, workloads, faults and actions of an operator from the seed, and checks what that
-// draw promises. It must be called like Run, and not beside other brokers, whose thresholds it would change. Of the
-// options, Faults replaces the kinds of fault that the seed draws.
-func RunDrawn(o Options) Result {
-	d := newDraw(o.Seed, o.Faults)
+// draw promises. It must be called in a synctest bubble in which waiting for a mutex lets time pass, and not beside
+// other brokers, whose thresholds it would change.
+func RunDrawn(o Options) Result { return newDraw(o.Seed, o.Faults).run(o, (*drawnRun).playRounds) }
+
+// run starts the cluster and the clients of a draw, lets something happen to them, and checks all that is left.
+func (d *draw) run(o Options, happen func(*drawnRun)) Result {
 	settings := maps.Clone(d.settings)
 	maps.Copy(settings, o.Settings)
 	o.Settings = settings
@@ -95,46 +99,58 @@ func RunDrawn(o Options) Result {
 	for _, line := range d.describe() {
 		w.journal.printf("draw: %s", line)
 	}
-	for _, name := range o.Faults {
-		if faultNamed(name).begin == nil {
-			w.failf("there is no fault %q: choose from those in overlappingFaults", name)
-			return w.end()
-		}
+	if !w.checkFaults(o.Faults...) {
+		return w.end()
 	}
 	w.check(os.Setenv(invariants.SmallThresholds, strings.Join(d.small, " ")))
 	defer os.Unsetenv(invariants.SmallThresholds)
 	r := w.startDrawn(d)
-	for i, round := range d.rounds {
-		if r.ctx.Err() == nil {
-			r.journal.printf("round %d", i+1)
-			r.play(round)
-		}
-	}
+	happen(r)
 	r.checkAtTheEnd()
+	w.result.Offloaded = r.offloaded()
 	for _, t := range r.live {
 		t.stopClients()
 	}
 	return w.end()
 }
 
-func (w *world) startDrawn(d *draw) *drawnRun {
-	w.racks, w.logDirs, w.hasStore = d.racks, d.logDirs, d.hasStore()
-	w.space.size.Store(d.diskSize)
-	w.network.SetBufferSize(d.socketBuffer)
+func (r *drawnRun) playRounds() {
+	for i, round := range r.draw.rounds {
+		if r.ctx.Err() == nil {
+			r.journal.printf("round %d", i+1)
+			r.play(round)
+		}
+	}
+}
+
+// newDrawnRun returns a run that still lacks its cluster.
+func (w *world) newDrawnRun(d *draw) *drawnRun {
 	r := &drawnRun{draw: d, watermarks: &watermarks{space: w.space, stop: 97}}
 	for key, value := range w.options.Settings {
 		r.watermarks.note(key, value)
 	}
+	return r
+}
+
+func (w *world) startDrawn(d *draw) *drawnRun {
+	w.racks, w.logDirs, w.hasStore = d.racks, d.logDirs, d.hasStore()
+	w.space.size.Store(d.diskSize)
+	w.network.SetBufferSize(d.socketBuffer)
+	r := w.newDrawnRun(d)
 	w.drawnReplicas = map[string]int{}
 	for _, t := range d.topics {
 		w.drawnReplicas[t.name] = t.replicas
 	}
 	r.run = w.startCluster(d.nodes)
-	r.availability.begin(fault{multiple: true})
+	if !d.standard {
+		r.availability.begin(promisedWait, writeTimeout)
+	}
 	r.watchers.Go(r.watchWriters)
 	r.watchers.Go(r.watchTrims)
 	r.expect(byOutage) // the nodes have only just found each other
-	r.journal.watchWarnings(r.checkWarning)
+	if !w.options.AnyWarning {
+		r.journal.watchWarnings(r.checkWarning)
+	}
 	r.filling.Store(d.isTight())
 	for _, t := range d.topics {
 		r.createDrawn(t)
@@ -193,7 +209,11 @@ func (r *drawnRun) play(round round) {
 	for len(r.active) > 0 && r.ctx.Err() == nil {
 		r.wait(time.Until(r.active[0].ends))
 	}
-	r.checkRound()
+	if r.draw.standard {
+		r.checkStandardRound()
+	} else {
+		r.checkRound()
+	}
 	r.sleep(round.rest)
 }
 
@@ -248,10 +268,17 @@ func (r *drawnRun) isCalm() bool {
 
 // rushWriters makes the writers write without a pause, and returns in the middle of that.
 func (r *drawnRun) rushWriters() {
+	r.wakeClients()
+	r.sleep(r.between(0, rushTime))
+}
+
+func (r *drawnRun) wakeClients() {
 	for _, h := range r.histories() {
 		wake(h.rush)
 	}
-	r.rush()
+	if r.app != nil {
+		r.app.Rush()
+	}
 }
 
 // awaitRepair waits until the cluster is whole. The operator does only what the manual asks for: more room for disks
@@ -336,9 +363,12 @@ func (r *drawnRun) checkRound() {
 	r.becomeCalm()
 }
 
-// checkWork checks the application. Health is left to checkHealth, which knows what the other topics give it to say.
+// checkWork checks the application. Outside the standard setup, health is left to checkHealth, which knows what the
+// other topics give it to say.
 func (r *drawnRun) checkWork() {
-	if r.ctx.Err() == nil {
+	if r.draw.standard {
+		r.checkApplicationIn(whatIsNew)
+	} else if r.ctx.Err() == nil {
 		r.check(r.app.CheckWork(r.ctx))
 	}
 }
@@ -375,7 +405,7 @@ func (r *drawnRun) auditTopic(t *drawnTopic, whole bool) {
 	risks := t.allowed.takeRisks()
 	hasLost := false
 	for _, h := range t.histories() {
-		r.await(ErrRecords, "reading "+h.name, promisedWait, func() error {
+		r.await(ErrRecords, "reading "+h.name, r.availability.patience(), func() error {
 			lost, err := r.audit(h, whole, risks)
 			if errors.Is(err, ErrUndeleted) || errors.Is(err, ErrReusedOffset) {
 				r.failf("%w%s", err, afterRisk(h))
@@ -417,7 +447,11 @@ func (r *drawnRun) checkAtTheEnd() {
 	if r.ctx.Err() != nil {
 		return
 	}
-	r.checkRound()
+	if r.draw.standard {
+		r.checkApplication()
+	} else {
+		r.checkRound()
+	}
 	r.await(ErrNotRepaired, "becoming healthy", recoveryTime, r.checkHealth)
 	r.availability.suspend() // a writer that stops leaves its last batch waiting
 	for _, t := range r.live {
@@ -430,10 +464,8 @@ func (r *drawnRun) checkAtTheEnd() {
 	}
 	for _, t := range r.live {
 		r.auditTopic(t, true)
-		for _, h := range t.histories() {
-			r.await(ErrNotRepaired, "making the replicas equal", recoveryTime, func() error { return r.checkReplicas(h) })
-		}
 	}
+	r.awaitReplicas(recoveryTime)
 	r.awaitStored(everything)
 	r.awaitErased()
 }

@@ -99,6 +99,16 @@ func (r *drawnRun) createDrawn(d topicDraw) {
 	r.live = append(r.live, t)
 }
 
+// retire stops the clients of a topic that is about to be deleted.
+func (r *drawnRun) retire(t *drawnTopic) {
+	t.stopClients()
+	r.mu.Lock()
+	r.live = slices.DeleteFunc(r.live, func(other *drawnTopic) bool { return other == t })
+	r.mu.Unlock()
+	r.deleted = append(r.deleted, t)
+	r.journal.printf("delete %s", t.name)
+}
+
 // startWriters starts one for each partition that has none.
 func (r *drawnRun) startWriters(t *drawnTopic) {
 	t.mu.Lock()
@@ -108,6 +118,9 @@ func (r *drawnRun) startWriters(t *drawnTopic) {
 			partition: &partition{topic: t.name, index: i, rush: make(chan struct{}, 1)},
 			name:      fmt.Sprint(t.identity, "-", i), allowed: t.allowed,
 			lastOfKey: map[string]int{}, byOffset: map[int64]*entry{}, ambiguous: map[string]bool{},
+		}
+		if r.draw.standard {
+			h.sentBatches = map[uint32]bool{}
 		}
 		t.all = append(t.all, h)
 		w := &writer{run: r, history: h, keys: t.keys, session: r.client.newSession(int(i)), random: r.fork(), leader: -1}

@@ -89,21 +89,13 @@ func pickFile(random *rand.Rand, files []storedFile) storedFile {
 	return candidates[random.IntN(len(candidates))]
 }
 
-// damageFile takes a node down with stop, and starts it again with one wrong file.
-func (r *run) damageFile(n *node, stop func()) {
-	r.stopAndDamage(n, stop)
-	r.sleep(r.between(0, 5*time.Second))
-	r.start(n)
-	r.awaitScrubbed()
-}
-
-func (r *run) stopAndDamage(n *node, stop func()) {
+func (r *drawnRun) stopAndDamage(n *node, stop func()) {
 	earlier := map[string][]byte{}
 	for _, f := range r.files(n) {
 		earlier[f.path] = f.content
 	}
 	r.sleep(r.between(time.Second, 10*time.Second))
-	r.rush()
+	r.rushWriters()
 	stop()
 	random := r.fork()
 	f := pickFile(random, r.files(n))
@@ -143,45 +135,22 @@ func (r *run) damage(random *rand.Rand, f storedFile, earlier []byte) error {
 	}
 }
 
-// awaitScrubbed waits until all replicas are right, also those whose damage only scrubbing finds.
-func (r *run) awaitScrubbed() {
-	const what, limit = "repairing a file", scrubInterval + recoveryTime
-	for _, p := range r.partitions() {
-		r.await(ErrNotRepaired, what, limit, func() error { return r.checkStored(p, everything) })
+func (r *run) flipBitIn(f storedFile, n *node) {
+	position, bit := r.random.Uint64()%uint64(len(f.content)), r.random.IntN(8)
+	r.journal.printf("flip bit %d of byte %d of %s", bit, position, f.path)
+	r.declareDamage(n, f.path)
+	file, err := f.disk.Open(f.path)
+	if !r.check(err) {
+		return
 	}
-	r.awaitAgreement(what, limit, everything)
-}
-
-// removeFile removes a file or a directory under a running node, which must heal unless it asks for a restart.
-func (r *run) removeFile(n *node) {
-	r.removeAnyFile(n)
-	r.sleep(noticeTime)
-	if !n.asksForRestart() {
-		r.awaitScrubbed()
-		r.awaitWhole(recoveryTime)
-	}
-	r.kill(n) // some files are missed only by a start, which must not coincide with a later fault
-	r.start(n)
+	_, err = file.WriteAt([]byte{f.content[position] ^ 1<<bit}, int64(position))
+	r.check(errors.Join(err, file.Sync(), file.Close()))
 }
 
 func (r *run) removeAnyFile(n *node) {
 	f := pickFile(r.fork(), r.files(n))
 	r.journal.printf("damage: remove %s while it is in use", f.path)
 	r.check(f.remove())
-}
-
-// removeDirectory removes the whole data directory under a running node.
-func (r *run) removeDirectory(n *node) {
-	r.check(n.disk.stored.RemoveAll(n.dir))
-	r.check(vfs.OS().RemoveAll(n.dir))
-	r.sleep(noticeTime)
-	if !n.asksForRestart() {
-		r.failf("%s has not noticed within %v that its directory is gone", n.name(), noticeTime)
-	}
-	r.hold()
-	r.kill(n)
-	r.emptyDisk(n)
-	r.start(n)
 }
 
 func (n *node) asksForRestart() bool {

@@ -56,7 +56,7 @@ func TestSimulationFindsWhatIsTakenOut(t *testing.T) {
 			settings: map[string]string{"gregor.disk.stall.timeout.ms": "0"}},
 		{without: "the watch for cuts", fault: "cut-from-peers", want: ErrUnavailable,
 			hook: change(func(c *isolation.Config) { c.Heartbeats = nil })},
-		{without: "last known addresses", fault: "silent-dns", want: ErrUnavailable,
+		{without: "last known addresses", fault: "kill-without-dns", want: ErrUnavailable,
 			hook: change(func(cached *network.Cached) { *cached = false })},
 		{without: "scrubbing", fault: "flipped-bit", want: ErrNotRepaired,
 			settings: map[string]string{"gregor.scrub.bytes.per.second": "0"}},
@@ -72,7 +72,7 @@ func TestSimulationFindsWhatIsTakenOut(t *testing.T) {
 			// Not every victim leads a partition. The run ends with the first violation.
 			faults := slices.Repeat([]string{test.fault}, 20)
 			result := simulate(t, Run, Options{
-				Seed: seedtest.One(t), Faults: faults, LongFaults: true,
+				Seed: seedtest.One(t), Faults: faults, LongFaults: true, AnyWarning: true,
 				Application: test.application, Settings: test.settings, Hook: test.hook,
 			})
 			if !errors.Is(result.Violation, test.want) {

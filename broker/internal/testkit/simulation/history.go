@@ -25,8 +25,8 @@ var (
 	ErrReusedOffset = errors.New("an offset has a second record")
 )
 
-// history is all records that were sent to a partition of a drawn topic. Unlike the type partition, it cannot predict
-// the bytes of the log, because the draw may let the broker compress, stamp, repeat, delete or lose records.
+// history is all records that were sent to a partition of a drawn topic. It cannot predict the bytes of the log,
+// because the draw may let the broker compress, stamp, repeat, delete or lose records.
 type history struct {
 	*partition // has the name, and how long the writer has waited
 	// name differs from that of the same partition in an earlier topic of that name.
@@ -44,6 +44,8 @@ type history struct {
 	// bytes is an upper limit of what has been appended, and repeatedBytes what retries and markers may have added.
 	bytes, repeatedBytes int64
 	trimRequested        int64 // the highest offset of any DeleteRecords
+	// sentBatches has the checksum of each batch. It is nil unless the log must keep them as they were sent.
+	sentBatches map[uint32]bool
 	// start and end are those of the log at the last audit.
 	start, end int64
 }
@@ -102,6 +104,23 @@ func (h *history) sending(entries []*entry, size int, again bool) {
 		e.repeatable = true
 		h.ambiguous[e.key] = true
 	}
+}
+
+// sendingBatch notes the bytes of a batch.
+func (h *history) sendingBatch(b []byte) {
+	h.mu.Lock()
+	defer h.mu.Unlock()
+	if header, err := batch.ReadHeader(b); err == nil && h.sentBatches != nil {
+		h.sentBatches[header.CRC] = true
+	}
+}
+
+// checkBatch requires that a verified batch is one that was sent. h.mu must be held.
+func (h *history) checkBatch(header batch.Header) error {
+	if h.sentBatches != nil && !h.sentBatches[header.CRC] {
+		return fmt.Errorf("%w: %s has a batch at offset %d that was not sent", ErrRecords, h.name, header.BaseOffset)
+	}
+	return nil
 }
 
 func (h *history) acknowledge(entries []*entry, offset int64) error {

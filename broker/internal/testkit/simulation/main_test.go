@@ -37,7 +37,7 @@ var (
 // seedTimeout ends a seed that does not end by itself, with the stacks of its goroutines.
 const seedTimeout = 20 * time.Minute
 
-// campaignFaults is how many faults a seed of a campaign has in a fixed setup. All would cost as much as 15 seeds.
+// campaignFaults is how many faults a seed of a campaign has in the standard setup. All would cost 15 seeds.
 const campaignFaults = 4
 
 func TestMain(m *testing.M) {

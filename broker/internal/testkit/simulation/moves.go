@@ -38,11 +38,11 @@ func moves() map[string]func(*link) (diverging []string) {
 }
 
 // RunMoves takes the application to a standby and back, with a fault on the way there and one on the way back. It must
-// be called like Run.
+// be called like RunDrawn.
 func RunMoves(o Options) Result {
 	o.Application = true
 	w := newWorld(o)
-	faults := w.schedule(passingFaults())
+	faults := schedule(w.random, passingFaults(), 0)
 	sizes := pick(w.random, [][2]int{{1, 1}, {1, 1}, {1, 1}, {1, 1}, {1, 1}, {1, 1}, {1, 3}, {3, 1}})
 	primary := w.startCluster(sizes[0])
 	w.check(w.app.Install(w.ctx, primary.addresses()))

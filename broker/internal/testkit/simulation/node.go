@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"maps"
+	"math/rand/v2"
 	"os"
 	"path/filepath"
 	"slices"
@@ -27,7 +28,11 @@ import (
 	"gregor/log/vfs/crashfs"
 )
 
-const port = 9092
+const (
+	port = 9092
+	// stopTime is how long a service manager waits for a broker to stop before it kills it.
+	stopTime = 30 * time.Second
+)
 
 // node is a machine with a disk, on which one process after the other runs a broker.
 type node struct {
@@ -45,6 +50,8 @@ type node struct {
 	boots int
 	// lost says that it never starts again.
 	lost bool
+	// random decides what its crashes leave, so that another goroutine than the run's can crash it.
+	random *rand.Rand
 }
 
 // process is one life of a broker.
@@ -71,11 +78,18 @@ func hostName(id int32) string { return fmt.Sprint("node", id) }
 
 func (n *node) name() string { return hostName(n.id) }
 
+func names(nodes []*node) (all []string) {
+	for _, n := range nodes {
+		all = append(all, n.name())
+	}
+	return all
+}
+
 func (n *node) address() string { return fmt.Sprint(n.name(), ":", port) }
 
 // addNode adds a machine with an empty disk, and does not start it.
 func (r *run) addNode() *node {
-	n := &node{id: r.nextID}
+	n := &node{id: r.nextID, random: r.fork()}
 	n.dir = filepath.Join(r.options.Dir, n.name())
 	n.logDirs = []string{n.dir, n.dir + "b"}[:r.logDirs]
 	r.nextID++
@@ -99,6 +113,11 @@ func (r *run) nodeIDs() (ids []int32) {
 		ids = append(ids, n.id)
 	}
 	return ids
+}
+
+// others returns all nodes but one.
+func (r *run) others(n *node) []*node {
+	return slices.DeleteFunc(slices.Clone(r.nodes), func(other *node) bool { return other == n })
 }
 
 func (r *run) node(id int32) *node {
@@ -154,9 +173,7 @@ func (r *run) start(n *node) {
 		case *lostend.Config:
 			part.BootID = func() string { return boot }
 		case **store.Store:
-			if r.drawnReplicas != nil {
-				(*part).BeforeWrite(d.writeRaft)
-			}
+			(*part).BeforeWrite(d.writeRaft)
 		case *objectstore.Store:
 			if r.hasStore {
 				*part = processStore{Store: r.store, process: p}
@@ -245,10 +262,9 @@ func (r *run) crash(nodes []*node, disconnect func(*simnet.Host), policy crashfs
 	}
 	for _, n := range nodes {
 		old := n.disk
-		random := r.fork()
 		left := old.fuse.disarm()
 		if left == nil {
-			left = old.stored.CrashClone(random, policy)
+			left = old.stored.CrashClone(n.random, policy)
 		} else {
 			n.boots++ // the fuse has cut the power
 		}
@@ -266,11 +282,29 @@ func (r *run) crash(nodes []*node, disconnect func(*simnet.Host), policy crashfs
 	}
 }
 
-// shutDown stops a node cleanly.
-func (r *run) shutDown(n *node) {
-	// Other faults can keep a node from storing a last moment, and it keeps its disk.
-	if err := n.process.broker.Shutdown(r.ctx); err != nil && !errors.Is(err, backup.ErrNodeIncomplete) {
+// stop asks a broker that serves to stop, and waits for as long as a service manager. The caller must then kill it.
+func (r *run) stop(n *node) error {
+	ctx, cancel := context.WithTimeout(r.ctx, stopTime)
+	defer cancel()
+	b, stopped := n.process.broker, make(chan error, 1)
+	go func() { stopped <- b.Shutdown(ctx) }()
+	select {
+	case err := <-stopped:
+		return err
+	case <-ctx.Done():
+		return ctx.Err()
+	}
+}
+
+// checkCleanStop takes the result of stop. A node may be kept from storing a last moment, and then keeps its disk.
+func (r *run) checkCleanStop(n *node, err error) {
+	if err != nil && !errors.Is(err, backup.ErrNodeIncomplete) {
 		r.failf("%s does not stop cleanly: %w", n.name(), err)
 	}
+}
+
+// shutDown stops a node cleanly.
+func (r *run) shutDown(n *node) {
+	r.checkCleanStop(n, r.stop(n))
 	r.kill(n)
 }

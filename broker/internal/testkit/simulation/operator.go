@@ -154,17 +154,10 @@ func (r *drawnRun) setBrokerKey(*drawnTopic) {
 // recreateTopic deletes a topic. It is created again only when the cluster is whole, because until then a fault may
 // hold back requests that name the old one.
 func (r *drawnRun) recreateTopic(t *drawnTopic) {
-	t.stopClients()
-	r.mu.Lock()
-	r.live = slices.DeleteFunc(r.live, func(other *drawnTopic) bool { return other == t })
-	r.mu.Unlock()
-	r.deleted = append(r.deleted, t)
-	r.journal.printf("delete %s", t.name)
-	req := kafkatest.DeleteTopicsRequest(t.name)
-	code := func(resp *kmsg.DeleteTopicsResponse) int16 { return resp.Topics[0].ErrorCode }
-	attempt(r, r.runningNode(), req, code)
+	r.retire(t)
+	attempt(r, r.runningNode(), kafkatest.DeleteTopicsRequest(t.name), deleteCode)
 	r.unfinished = append(r.unfinished, func() {
-		administer(r.run, "deleting "+t.name, req, code, kerr.UnknownTopicOrPartition)
+		r.remove(t.name)
 		r.await(ErrNotRepaired, "deleting "+t.name, recoveryTime, func() error { return r.checkUnknown(t.name) })
 		r.createDrawn(t.topicDraw)
 	})

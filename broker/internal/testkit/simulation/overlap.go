@@ -1,22 +1,20 @@
 package simulation
 
 import (
-	"context"
-	"errors"
+	"math"
 	"slices"
 	"time"
 
-	"gregor/broker/internal/backup"
 	"gregor/broker/internal/testkit/memstore"
 	"gregor/broker/internal/testkit/simnet"
 	"gregor/log/vfs/faultfs"
 )
 
-// stopTime is how long a service manager waits for a broker to stop before it kills it.
-const stopTime = 30 * time.Second
+// instant is the duration of a fault that is over when its begin returns.
+const instant = time.Nanosecond
 
-// overlappingFault is a fault that can begin and end while others last. The end of one may end others of its node.
-type overlappingFault struct {
+// fault is something that can begin and end while others last. The end of one may end others of its node.
+type fault struct {
 	name string
 	// begin gets a node that runs, and returns what ends the fault.
 	begin func(r *drawnRun, victim *node) (end func())
@@ -30,27 +28,69 @@ type overlappingFault struct {
 	destroys bool
 	// causes are those of the warnings that it explains, besides byOutage.
 	causes cause
+
+	// These are about a fault that is alone in the standard setup, where producers may wait for maxWait.
+
+	// silent means that a machine stops responding, so that clients must turn away from it by themselves.
+	silent bool
+	// repeated means that it is several faults in a row, so that producers may wait for promisedWait.
+	repeated bool
+	// total means that it may leave too few sound nodes, so that producers may wait until it ends.
+	total bool
+	// lasts, if set, replaces the time that the seed draws.
+	lasts time.Duration
 }
 
-func overlappingFaults() []overlappingFault {
-	return []overlappingFault{
+func allFaults() []fault {
+	return slices.Concat(processFaults(), diskFaults(), networkFaults(), machineFaults(), damagingFaults())
+}
+
+func processFaults() []fault {
+	return []fault{
 		{name: "restart", begin: (*drawnRun).beginRestart},
 		{name: "kill", begin: (*drawnRun).beginKill, causes: byCrash},
-		{name: "power-cut", begin: (*drawnRun).beginPowerCut, losesWrites: true, causes: byCrash},
+		{name: "power-cut", begin: (*drawnRun).beginPowerCut, losesWrites: true, causes: byCrash, silent: true},
 		{name: "power-cut-in-job", begin: (*drawnRun).beginPowerCutInJob, losesWrites: true, causes: byCrash},
 		{
 			name: "blackout", begin: (*drawnRun).beginBlackout,
-			needs: isCluster, losesWrites: true, causes: byCrash,
+			needs: isCluster, losesWrites: true, causes: byCrash, total: true, lasts: instant,
 		},
 		{
+			name: "flapping", begin: (*drawnRun).beginFlapping, needs: isStandard,
+			losesWrites: true, causes: byCrash, repeated: true, lasts: 25 * time.Second,
+		},
+		{
+			name: "moving-leaders", begin: (*drawnRun).beginMovingLeaders,
+			needs: isStandard, causes: byCrash, repeated: true, lasts: instant,
+		},
+		{name: "topics-while-down", begin: (*drawnRun).beginTopicsWhileDown, needs: isStandard, causes: byCrash},
+		{name: "storm", begin: (*drawnRun).beginStorm, needs: isStandard, total: true, lasts: instant},
+	}
+}
+
+func diskFaults() []fault {
+	return []fault{
+		{
 			name: "hung-syncs", begin: onBothDisks(func(d *disk) { d.hang(isSync) }, (*disk).hangRaft),
-			causes: byStall,
+			reported: true, causes: byStall,
 		},
 		{
 			name: "hung-writes", begin: onBothDisks(func(d *disk) { d.hang(isChange) }, (*disk).hangRaft),
 			reported: true, causes: byStall,
 		},
-		{name: "slow-disk", begin: onDisk((*disk).slowDown), causes: byStall},
+		{name: "hung-disks", begin: (*drawnRun).beginHungDisks, needs: isStandard, causes: byStall, lasts: time.Second},
+		{
+			name: "slow-disk", begin: slowing(onBothDisks((*disk).slowDown, (*disk).slowDownRaft)),
+			causes: byStall, lasts: instant,
+		},
+		{
+			name: "degraded-disk", begin: slowing(onDisk((*disk).degrade)),
+			needs: isStandard, causes: byStall, lasts: instant,
+		},
+		{
+			name: "stalling-disk", begin: slowing(onDisk((*disk).stallNowAndThen)),
+			needs: isStandard, causes: byStall, lasts: instant,
+		},
 		{
 			name: "full-disk", begin: onBothDisks((*disk).fill, (*disk).fillRaft),
 			losesWrites: true, reported: true, causes: byFullDisk,
@@ -65,12 +105,29 @@ func overlappingFaults() []overlappingFault {
 		},
 		{name: "failed-syncs", begin: failing(faultfs.Sync, 0), losesWrites: true, causes: byDiskError | byCrash},
 		{name: "failed-reads", begin: failing(faultfs.Read, 0), losesWrites: true, causes: byDiskError | byCrash},
-		{name: "isolation", begin: cutting(clientHost), reported: true},
+	}
+}
+
+func networkFaults() []fault {
+	return []fault{
+		{name: "isolation", begin: cutting(clientHost), reported: true, silent: true},
 		{name: "cut-from-peers", begin: cutting(), needs: isCluster, reported: true},
 		{name: "broken-link", begin: (*drawnRun).beginBrokenLink, needs: isCluster, causes: byLink},
+		{name: "cut-link", begin: (*drawnRun).beginCutLink, needs: isStandard},
+		{name: "one-way-cut", begin: breaking(simnet.Firewall), needs: isStandard, causes: byLink, repeated: true},
+		{name: "large-packets", begin: breaking(simnet.DropLarge), needs: isStandard, causes: byLink, repeated: true},
+		{name: "packet-loss", begin: breaking(simnet.Lossy), needs: isStandard, causes: byLink, repeated: true},
+		{name: "flapping-network", begin: (*drawnRun).beginFlappingNetwork, needs: isStandard, repeated: true},
+		{name: "dropped-responses", begin: (*drawnRun).beginDroppedResponses, needs: isStandard},
+		{name: "kill-without-dns", begin: (*drawnRun).beginKillWithoutDNS, needs: isStandard, causes: byDNS | byCrash},
 		{name: "silent-dns", begin: (*drawnRun).beginSilentDNS, needs: isCluster, causes: byDNS},
 		{name: "failing-store", begin: (*drawnRun).beginFailingStore, needs: (*draw).hasStore, causes: byStore},
-		{name: "pause", begin: (*drawnRun).beginPause, causes: byStall},
+	}
+}
+
+func machineFaults() []fault {
+	return []fault{
+		{name: "pause", begin: (*drawnRun).beginPause, causes: byStall, silent: true},
 		{name: wrongClock, begin: (*drawnRun).beginWrongClock, needs: isCluster, causes: byClock},
 		{name: "slow-raft-disk", begin: (*drawnRun).beginSlowRaftDisk, needs: isCluster, causes: byStall},
 		{name: "full-raft-disk", begin: onDisk((*disk).fillRaft), needs: isCluster, causes: byFullDisk},
@@ -78,37 +135,49 @@ func overlappingFaults() []overlappingFault {
 			name: "failed-raft-writes", begin: (*drawnRun).beginFailedRaftWrites,
 			needs: isCluster, losesWrites: true, causes: byDiskError | byCrash,
 		},
+	}
+}
+
+func damagingFaults() []fault {
+	return []fault{
 		{
 			name: "flipped-bit", begin: (*drawnRun).beginFlippedBit,
-			needs: isCluster, destroys: true, causes: byDamage,
+			needs: isCluster, destroys: true, causes: byDamage, lasts: instant,
 		},
 		{
 			name: "damaged-file", begin: (*drawnRun).beginDamagedFile,
-			needs: isCluster, destroys: true, causes: byDamage | byCrash,
+			needs: isCluster, destroys: true, causes: byDamage | byCrash, lasts: 2 * time.Second,
 		},
 		{
 			name: "removed-file", begin: (*drawnRun).beginRemovedFile,
-			needs: isCluster, destroys: true, causes: byDamage | byCrash,
+			needs: isCluster, destroys: true, causes: byDamage | byCrash, lasts: instant,
 		},
-		{name: "new-disk", begin: (*drawnRun).beginNewDisk, needs: isCluster, destroys: true, causes: byDamage},
-		{name: lostNode, begin: (*drawnRun).beginLostNode, needs: isCluster, destroys: true},
-		{name: "new-node", begin: (*drawnRun).beginNewNode, needs: isCluster},
+		{
+			name: "removed-directory", begin: (*drawnRun).beginRemovedDirectory,
+			needs: isStandard, destroys: true, causes: byDamage | byCrash,
+		},
+		{
+			name: "new-disk", begin: (*drawnRun).beginNewDisk,
+			needs: isCluster, destroys: true, causes: byDamage, silent: true,
+		},
+		{name: lostNode, begin: (*drawnRun).beginLostNode, needs: isCluster, destroys: true, silent: true},
+		{name: "new-node", begin: (*drawnRun).beginNewNode, needs: isCluster, lasts: instant},
 	}
 }
 
 // faultNamed returns the zero value for an unknown name.
-func faultNamed(name string) overlappingFault {
-	for _, f := range overlappingFaults() {
+func faultNamed(name string) fault {
+	for _, f := range allFaults() {
 		if f.name == name {
 			return f
 		}
 	}
-	return overlappingFault{}
+	return fault{}
 }
 
 // activeFault is a fault that has begun.
 type activeFault struct {
-	overlappingFault
+	fault
 	victim      *node
 	began, ends time.Time
 	end         func()
@@ -125,14 +194,17 @@ func (r *drawnRun) beginFault(s step) {
 	if f.causes&byDamage != 0 {
 		r.damaged.Store(victim.name(), true)
 	}
-	if f.causes&byStall != 0 {
+	if f.causes&byStall != 0 && !r.isAlone() {
 		r.responses.Stall(victim.id)
 	}
 	r.destroyed = r.destroyed || f.destroys
 	r.outageBesideDestruction = r.destroyed && r.disturbed
 	r.disturb(f.losesWrites)
+	if r.isAlone() {
+		r.beginAlone(f, victim)
+	}
 	r.rushWriters()
-	r.journal.printf("%s of %s begins, for %v", f.name, victim.name(), s.hold)
+	r.journal.printf("%s of %s begins, for %v", f.name, victim.name(), s.hold.Round(time.Millisecond))
 	end := f.begin(r, victim)
 	if s.relieves {
 		for _, earlier := range r.active {
@@ -147,6 +219,9 @@ func (r *drawnRun) beginFault(s step) {
 // chooseVictim returns a running node, or nil. In a round with a focus, it is a replica of that partition which has
 // no fault yet, if there is one. Otherwise half of the faults go to the leader of a partition.
 func (r *drawnRun) chooseVictim() *node {
+	if r.draw.standard {
+		return r.runningNode() // the leaders depend on the order of goroutines
+	}
 	var spared []*node
 	if r.focus != nil {
 		for _, id := range describe(r.layout, r.focus.partition).Replicas {
@@ -178,6 +253,9 @@ func (r *drawnRun) pass(d time.Duration) bool {
 }
 
 func (r *drawnRun) endFault(f activeFault) {
+	if r.isAlone() {
+		r.rushWriters()
+	}
 	r.checkReported(f)
 	r.journal.printf("%s of %s ends", f.name, f.victim.name())
 	f.end()
@@ -186,15 +264,31 @@ func (r *drawnRun) endFault(f activeFault) {
 // checkReported requires a problem from a node whose disk or connections have failed for long, if nothing else has
 // happened in the round.
 func (r *drawnRun) checkReported(f activeFault) {
-	replicates := slices.ContainsFunc(r.histories(), func(h *history) bool {
-		replicas := describe(r.layout, h.partition).Replicas
-		return len(replicas) > 1 && slices.Contains(replicas, f.victim.id)
-	})
 	lasted := time.Since(f.began)
-	mustReport := f.reported && r.stepsInRound == 1 && replicates && lasted > maxWait+maxPause
+	mustReport := f.reported && r.stepsInRound == 1 && r.replicates(f.victim) && lasted > r.reportTime(f.fault)
 	if mustReport && f.victim.process != nil && len(f.victim.process.checks.Problems()) == 0 {
 		r.failf("%s still reports no problem after %v", f.victim.name(), lasted)
 	}
+}
+
+// reportTime returns how long a fault may go unreported. With drawn settings, the next write may be the first to meet
+// it, and no write needs a sync.
+func (r *drawnRun) reportTime(f fault) time.Duration {
+	switch {
+	case r.draw.standard:
+		return maxWait
+	case f.name == "hung-syncs":
+		return math.MaxInt64
+	}
+	return maxWait + maxPause
+}
+
+// replicates reports whether a node has one of several replicas of a partition with a writer.
+func (r *drawnRun) replicates(n *node) bool {
+	return slices.ContainsFunc(r.histories(), func(h *history) bool {
+		replicas := describe(r.layout, h.partition).Replicas
+		return len(replicas) > 1 && slices.Contains(replicas, n.id)
+	})
 }
 
 // runningNode returns any node that has a process, or nil.
@@ -231,6 +325,17 @@ func (r *drawnRun) starting(nodes ...*node) func() {
 	}
 }
 
+// startingInTurn is starting in a random order, with up to three seconds between the nodes.
+func (r *drawnRun) startingInTurn(nodes []*node) func() {
+	random := r.fork()
+	return func() {
+		for _, i := range random.Perm(len(nodes)) {
+			r.sleep(upTo(random, 3*time.Second))
+			r.starting(nodes[i])()
+		}
+	}
+}
+
 func (r *drawnRun) beginRestart(n *node) func() {
 	r.stopOrKill(n)
 	return r.starting(n)
@@ -238,30 +343,18 @@ func (r *drawnRun) beginRestart(n *node) func() {
 
 // stopOrKill stops a node as a service manager does.
 func (r *drawnRun) stopOrKill(n *node) {
-	p := n.process
-	if !p.serving.Load() {
+	defer r.kill(n)
+	if !n.process.serving.Load() {
 		r.expect(byCrash)
-		r.kill(n)
 		return
 	}
-	ctx, cancel := context.WithTimeout(r.ctx, stopTime)
-	defer cancel()
-	stopped := make(chan error, 1)
-	go func() { stopped <- p.broker.Shutdown(ctx) }()
-	var err error
-	select {
-	case err = <-stopped:
-	case <-ctx.Done():
-		err = ctx.Err()
-	}
+	err := r.stop(n)
 	if err != nil {
 		r.expect(byCrash)
 	}
-	undisturbed := r.stepsInRound == 1 && !r.watermarks.mayStop(time.Now())
-	if err != nil && undisturbed && !errors.Is(err, backup.ErrNodeIncomplete) {
-		r.failf("%s does not stop cleanly: %w", n.name(), err)
+	if r.isAlone() || (r.stepsInRound == 1 && !r.watermarks.mayStop(time.Now())) {
+		r.checkCleanStop(n, err)
 	}
-	r.kill(n)
 }
 
 func (r *drawnRun) beginKill(n *node) func() {
@@ -276,7 +369,7 @@ func (r *drawnRun) beginPowerCut(n *node) func() {
 
 func (r *drawnRun) beginBlackout(*node) func() {
 	r.cutPower(r.nodes...)
-	return r.starting(r.nodes...)
+	return r.startingInTurn(r.nodes)
 }
 
 func (r *drawnRun) beginPowerCutInJob(n *node) func() {
@@ -335,7 +428,7 @@ func cutting(hosts ...string) func(*drawnRun, *node) func() {
 }
 
 func (r *drawnRun) beginBrokenLink(n *node) func() {
-	other := pick(r.random, slices.DeleteFunc(slices.Clone(r.nodes), func(other *node) bool { return other == n }))
+	other := pick(r.random, r.others(n))
 	defect := oneOf(r.random, simnet.DropAll, simnet.DropLarge, simnet.Firewall, simnet.Lossy)
 	r.journal.printf("the link from %s to %s gets the fault %d of simnet", n.name(), other.name(), defect)
 	r.responses.Separate(n.id, other.id)

@@ -1,6 +1,8 @@
 package simulation
 
 import (
+	"errors"
+	"os"
 	"slices"
 	"time"
 
@@ -11,9 +13,17 @@ import (
 
 const lostNode = "lost-node"
 
+const (
+	minNodes = 3
+	maxNodes = 5
+)
+
 // mayDestroy reports whether the data of a node is not the only copy of anything. No more is promised than that one
 // such fault is survived, so the next waits until scrubbing has found what the last has left.
 func (r *drawnRun) mayDestroy(n *node) bool {
+	if r.isAlone() {
+		return true // the last round has waited for the scrubbing
+	}
 	if r.disturbed || time.Now().Before(r.scrubbedAt) {
 		return false
 	}
@@ -35,7 +45,7 @@ func (r *drawnRun) beginFlippedBit(n *node) func() {
 	r.expectScrubbing()
 	segments := slices.DeleteFunc(r.files(n), func(f storedFile) bool { return f.kind() != ".log" || len(f.content) == 0 })
 	if len(segments) > 0 {
-		r.flipBitIn(n, pick(r.random, segments).path)
+		r.flipBitIn(pick(r.random, segments), n)
 	}
 	return func() {}
 }
@@ -50,8 +60,27 @@ func (r *drawnRun) beginDamagedFile(n *node) func() {
 func (r *drawnRun) beginRemovedFile(n *node) func() {
 	r.expectScrubbing()
 	r.removeAnyFile(n)
+	if r.isAlone() && r.sleep(noticeTime) && !n.asksForRestart() {
+		r.awaitScrubbed()
+		r.awaitWhole(recoveryTime)
+	}
 	return func() {
 		r.kill(n)
+		r.start(n)
+	}
+}
+
+// beginRemovedDirectory removes the whole data directory under a running node.
+func (r *drawnRun) beginRemovedDirectory(n *node) func() {
+	for _, dir := range n.logDirs {
+		r.check(errors.Join(n.disk.stored.RemoveAll(dir), os.RemoveAll(dir)))
+	}
+	if r.isAlone() && r.sleep(noticeTime) && !n.asksForRestart() {
+		r.failf("%s has not noticed within %v that its directory is gone", n.name(), noticeTime)
+	}
+	return func() {
+		r.kill(n)
+		r.emptyDisk(n)
 		r.start(n)
 	}
 }
@@ -84,9 +113,10 @@ func (r *drawnRun) beginLostNode(n *node) func() {
 	r.cutPower(n)
 	n.lost = true
 	return func() {
-		r.addNodeBeside(n)
-		// Other faults still have the old list.
-		r.nodes = slices.DeleteFunc(slices.Clone(r.nodes), func(other *node) bool { return other == n })
+		if !r.draw.standard || len(r.nodes) == minNodes { // otherwise the other nodes suffice
+			r.addNodeBeside(n)
+		}
+		r.nodes = r.others(n) // other faults still have the old list
 		r.client.setNodes(r.nodeIDs())
 		if r.app != nil {
 			r.app.SetServers(r.addresses().Servers) // a new client waits for dialTimeout at each address that is gone

@@ -74,7 +74,7 @@ func (d *disk) writeRaft() error {
 	if d.raft.slow.Load() {
 		time.Sleep(slowSyncTime)
 	}
-	time.Sleep(d.syncTime())
+	time.Sleep(d.soundSyncTime())
 	d.fuse.pass(faultfs.Op{Kind: faultfs.Sync, Name: name}, d.stored)
 	switch {
 	case d.raft.gone.Load():
@@ -91,15 +91,11 @@ func (d *disk) writeRaft() error {
 
 func (d *disk) hangRaft() { d.onRepair(d.raft.hung.shut()) }
 
-func (d *disk) slowDownRaft() {
-	d.raft.slow.Store(true)
-	d.onRepair(func() { d.raft.slow.Store(false) })
-}
+func (d *disk) slowDownRaft() { d.setUntilRepair(&d.raft.slow) }
 
 func (d *disk) fillRaft() {
 	d.refused.Store(true)
-	d.raft.full.Store(true)
-	d.onRepair(func() { d.raft.full.Store(false) })
+	d.setUntilRepair(&d.raft.full)
 }
 
 func (r *drawnRun) beginSlowRaftDisk(n *node) func() {

@@ -28,7 +28,7 @@ func table(records []record) map[string]string {
 }
 
 // awaitAgreement waits until checkReplicasAgree passes.
-func (r *run) awaitAgreement(what string, limit time.Duration, s scope) {
+func (r *drawnRun) awaitAgreement(what string, limit time.Duration, s scope) {
 	due := dueEnds{}
 	r.await(ErrNotRepaired, what, limit, func() error { return r.checkReplicasAgree(s, due) })
 }
@@ -70,8 +70,8 @@ func batchesBelow(log []byte, offset int64) (below []byte, end int64) {
 	return log, end
 }
 
-// checkReplicasAgree compares the disks for the topics that have no producer: the application's and the internal ones.
-func (r *run) checkReplicasAgree(s scope, due dueEnds) error {
+// checkReplicasAgree compares the disks for all topics but those with drawn settings.
+func (r *drawnRun) checkReplicasAgree(s scope, due dueEnds) error {
 	if s == everything {
 		clear(r.agreedUpTo)
 	}
@@ -79,8 +79,8 @@ func (r *run) checkReplicasAgree(s scope, due dueEnds) error {
 	if err != nil {
 		return err
 	}
-	for _, p := range r.otherPartitions(m) {
-		if r.drawnReplicas[p.topic] > 0 {
+	for _, p := range r.allPartitions(m) {
+		if r.drawnReplicas[p.topic] > 0 && !r.draw.standard {
 			continue // checkReplicas knows what its settings allow
 		}
 		if err := r.compareReplicas(p, describe(m, p).Replicas, due); err != nil {

@@ -82,22 +82,3 @@ func (r *run) startReaders() {
 		return err
 	})
 }
-
-// moveLeaders gives the partitions of the readers another leader every second, while a node is killed now and then.
-func (r *run) moveLeaders(n *node) {
-	for i := 0; i < 20 && r.sleep(r.between(0, 2*time.Second)); i++ {
-		switch {
-		case r.random.IntN(4) > 0:
-		case n.process == nil:
-			r.start(n)
-		default:
-			r.kill(n)
-		}
-		if r.readers != nil {
-			r.readers.MoveLeaders()
-		}
-	}
-	if n.process == nil {
-		r.start(n)
-	}
-}

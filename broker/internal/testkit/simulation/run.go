@@ -6,7 +6,6 @@ import (
 	"fmt"
 	"io"
 	"math/rand/v2"
-	"slices"
 	"sync"
 	"sync/atomic"
 	"time"
@@ -34,13 +33,15 @@ type Options struct {
 	Seed uint64
 	// Dir is an empty directory for the files of the quorum.
 	Dir string
-	// Faults are the names of the faults to inject, each as often as it is listed. Nil means each fault once.
+	// Faults pins the kinds of fault. In the standard setup each happens as often as it is listed.
 	Faults []string
-	// MaxFaults, if set, ends a run in a fixed setup after that many of them.
+	// MaxFaults, if set, ends a run in the standard setup after that many of them.
 	MaxFaults int
-	// LongFaults makes every fault last for longer than a producer may wait.
+	// LongFaults makes every fault in the standard setup last for longer than a producer may wait.
 	LongFaults bool
-	// Application adds the application of package apptest to the plain producers.
+	// AnyWarning lets the brokers log what no fault explains, so that a run goes on to the harm itself.
+	AnyWarning bool
+	// Application adds the application of package apptest to the writers of the standard setup.
 	Application bool
 	// Readers adds the load of package readertest to Run and RunLiveness, and makes reads take time. It needs
 	// Application, which brings the remote store.
@@ -77,7 +78,7 @@ type Result struct {
 	Log string
 }
 
-// Survived is a fault after which all checks have passed.
+// Survived is a fault in the standard setup after which all checks have passed.
 type Survived struct {
 	Name string
 	Node int32
@@ -102,7 +103,7 @@ type world struct {
 	racks    string // has a letter for each node id, or is empty
 	logDirs  int    // of each node
 	hasStore bool   // the brokers use the remote store
-	// drawnReplicas has the replication factor of each drawn topic. It is nil in a fixed setup.
+	// drawnReplicas has the replication factor of each drawn topic.
 	drawnReplicas map[string]int
 	watchers      sync.WaitGroup
 	result        Result
@@ -131,43 +132,6 @@ type run struct {
 	agreedUpTo map[string]int64
 	// startedAt has when the last complete start of each node began, by its name.
 	startedAt sync.Map
-
-	topicsMu sync.Mutex // held to change topics, and by other goroutines to read them
-	topics   []*topic
-}
-
-// Run starts a cluster, injects faults and checks it after each. It must be called in a synctest bubble in which
-// waiting for a mutex lets time pass.
-func Run(o Options) Result {
-	w := newWorld(o)
-	schedule := w.schedule(o.Faults)
-	return w.runFaults(pick(w.random, []int{3, 3, 3, 4, 5}), schedule)
-}
-
-func (w *world) runFaults(nodes int, schedule []fault) Result {
-	r := w.startCluster(nodes)
-	w.watchers.Go(r.watchProducers)
-	r.createTopic("first", int32(len(r.nodes))) // so that every node leads a partition
-	r.createTopic("second", 1+r.random.Int32N(2))
-	if r.app != nil {
-		r.check(r.app.Install(r.ctx, r.addresses()))
-		r.startApplication()
-	}
-	if r.options.Readers {
-		r.startReaders()
-	}
-	r.awaitWhole(recoveryTime)
-	for _, f := range schedule {
-		r.survive(f)
-	}
-	for _, t := range r.topics {
-		t.stopProducers()
-	}
-	r.checkServed(everything)
-	r.checkApplication()
-	r.awaitStored(everything) // no plain batch is in flight, so those replicas are now equal
-	w.result.Offloaded = r.offloaded()
-	return w.end()
 }
 
 func newWorld(o Options) *world {
@@ -207,27 +171,6 @@ func (w *world) end() Result {
 	return result
 }
 
-// schedule returns the named faults, or all for nil, in a random order.
-func (w *world) schedule(names []string) (schedule []fault) {
-	all := allFaults()
-	if names == nil {
-		schedule = all
-	}
-	for _, name := range names {
-		i := slices.IndexFunc(all, func(f fault) bool { return f.name == name })
-		if i < 0 {
-			w.failf("there is no fault %q: choose from those in allFaults", name)
-			return nil
-		}
-		schedule = append(schedule, all[i])
-	}
-	w.random.Shuffle(len(schedule), func(i, j int) { schedule[i], schedule[j] = schedule[j], schedule[i] })
-	if limit := w.options.MaxFaults; limit > 0 && limit < len(schedule) {
-		return schedule[:limit]
-	}
-	return schedule
-}
-
 // startCluster starts a cluster with its own remote store. One node is a single broker, without a quorum.
 func (w *world) startCluster(nodes int) *run {
 	r := w.newCluster(nodes, memstore.New())
@@ -236,7 +179,7 @@ func (w *world) startCluster(nodes int) *run {
 	}
 	r.journal.printf("seed %d: start the nodes %v", r.options.Seed, r.nodeIDs())
 	r.startNodes()
-	r.availability.begin(fault{})
+	r.availability.begin(maxWait, defaultTimeout)
 	return r
 }
 
@@ -260,49 +203,6 @@ func (r *run) startNodes() {
 		}
 	}
 	r.awaitWhole(recoveryTime)
-}
-
-// survive injects a fault, and checks that the cluster recovers with all records.
-func (r *run) survive(f fault) {
-	if r.ctx.Err() != nil {
-		return
-	}
-	r.sleep(r.between(time.Second, 10*time.Second))
-	victim := pick(r.random, r.nodes)
-	r.availability.begin(f)
-	r.sleep(shortTimeout) // a request with the earlier timeout must not be in flight when a node goes silent
-	r.rush()
-	r.journal.printf("%s of %s begins", f.name, victim.name())
-	f.inject(r, victim)
-	r.journal.printf("%s ends", f.name)
-	r.awaitWhole(recoveryTime)
-	r.responses.Rejoin()
-	r.checkServed(whatIsNew)
-	if r.app != nil {
-		r.checkCoordinator()
-	}
-	r.checkApplicationIn(whatIsNew)
-	r.awaitWrites()
-	r.awaitStored(whatIsNew)
-	if r.ctx.Err() == nil {
-		r.result.Faults = append(r.result.Faults, Survived{Name: f.name, Node: victim.id, LongestWait: r.availability.end()})
-	}
-}
-
-// awaitWrites waits until every partition has taken another write.
-func (r *run) awaitWrites() {
-	before := map[*partition]int{}
-	for _, p := range r.partitions() {
-		before[p] = p.acknowledged()
-	}
-	r.await(ErrUnavailable, "writing after the fault", r.availability.patience()+maxPause, func() error {
-		for p, acked := range before {
-			if _, cause := p.waiting(); p.acknowledged() == acked {
-				return fmt.Errorf("%s has taken no write: %v", p, cause)
-			}
-		}
-		return nil
-	})
 }
 
 func (w *world) failf(format string, args ...any) {
@@ -335,17 +235,21 @@ func (w *world) await(violation error, what string, limit time.Duration, try fun
 }
 
 // sleep reports whether the run goes on.
-func (w *world) sleep(d time.Duration) bool {
+func (w *world) sleep(d time.Duration) bool { return sleep(w.ctx, d) }
+
+func sleep(ctx context.Context, d time.Duration) bool {
 	select {
-	case <-w.ctx.Done():
+	case <-ctx.Done():
 		return false
 	case <-time.After(d):
 		return true
 	}
 }
 
-func (w *world) between(low, high time.Duration) time.Duration {
-	return low + time.Duration(w.random.Int64N(int64(high-low)))
+func (w *world) between(low, high time.Duration) time.Duration { return low + upTo(w.random, high-low) }
+
+func upTo(random *rand.Rand, limit time.Duration) time.Duration {
+	return time.Duration(random.Int64N(int64(limit)))
 }
 
 // pick draws one number whatever the length of list, which may depend on the order of goroutines.

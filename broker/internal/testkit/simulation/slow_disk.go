@@ -3,8 +3,9 @@ package simulation
 import (
 	"fmt"
 	"slices"
-	"sync/atomic"
 	"time"
+
+	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"gregor/internal/problem"
 )
@@ -16,27 +17,34 @@ const (
 	sidelineTime = 90 * time.Second
 )
 
-func (r *run) slowDisk(*node) { r.doWithoutDisk(func(d *disk) *atomic.Bool { return &d.slow }) }
-
-// doWithoutDisk turns a fault on in the disk of the controller, or in that of a leader if the controller has no
-// replicas. The node must be named, and lose its role, its leaderships and its place in the ISRs.
-func (r *run) doWithoutDisk(fault func(*disk) *atomic.Bool) {
-	r.awaitWhole(recoveryTime)
-	n := r.node(r.layout.ControllerID)
-	isReplica := func(p *partition) bool { return slices.Contains(describe(r.layout, p).Replicas, n.id) }
-	if !slices.ContainsFunc(r.partitions(), isReplica) {
-		n = r.node(describe(r.layout, r.partitions()[0]).Leader)
+// slowing returns a fault of a disk that still works. If it is alone, it goes to the controller, or to a leader if the
+// controller has no replicas, and lasts until the cluster does without that node.
+func slowing(begin func(*drawnRun, *node) func()) func(*drawnRun, *node) func() {
+	return func(r *drawnRun, n *node) func() {
+		if !r.isAlone() {
+			return begin(r, n)
+		}
+		r.awaitWhole(recoveryTime)
+		n = r.node(r.layout.ControllerID)
+		if !r.replicates(n) {
+			n = r.node(describe(r.layout, r.histories()[0].partition).Leader)
+		}
+		r.journal.printf("slow down the disk of %s", n.name())
+		end := begin(r, n)
+		r.awaitSidelined(n)
+		return end
 	}
-	r.journal.printf("slow down the disk of %s", n.name())
-	fault(n.disk).Store(true)
-	defer fault(n.disk).Store(false)
+}
+
+// awaitSidelined requires that a node with a slow disk is named, and loses its role and its place in the ISRs.
+func (r *drawnRun) awaitSidelined(n *node) {
 	r.await(ErrUnavailable, "doing without the slow disk", sidelineTime, func() error {
 		m, err := r.admin.metadata(r.ctx, n.id)
 		if err != nil {
 			return err
 		}
-		inSync := func(p *partition) bool { return slices.Contains(describe(m, p).ISR, n.id) }
-		if m.ControllerID == n.id || slices.ContainsFunc(r.partitions(), inSync) {
+		inSync := func(h *history) bool { return slices.Contains(describe(m, h.partition).ISR, n.id) }
+		if m.ControllerID == n.id || slices.ContainsFunc(r.histories(), inSync) {
 			return fmt.Errorf("%s is still the controller or in an ISR", n.name())
 		}
 		return nil
@@ -45,6 +53,42 @@ func (r *run) doWithoutDisk(fault func(*disk) *atomic.Bool) {
 	for _, other := range r.nodes {
 		if problems := other.process.checks.Problems(); slices.ContainsFunc(problems, isSlow) != (other == n) {
 			r.failf("%s has the slow disk, and %s reports %v", n.name(), other.name(), problems)
+		}
+	}
+}
+
+// beginHungDisks stops the disks of all nodes. If it is alone it lasts for a second, which must not move a leader.
+func (r *drawnRun) beginHungDisks(*node) func() {
+	if r.isAlone() {
+		r.awaitWhole(recoveryTime)
+	}
+	before := r.layout
+	var disks []*disk
+	for _, n := range r.nodes {
+		if n.process != nil {
+			r.responses.Stall(n.id)
+			n.disk.hang(isChange)
+			disks = append(disks, n.disk)
+		}
+	}
+	r.rushWriters()
+	return func() {
+		for _, d := range disks {
+			d.repair()
+		}
+		if r.isAlone() && r.sleep(maxWait) {
+			r.checkLeadersStayed(before)
+		}
+	}
+}
+
+func (r *drawnRun) checkLeadersStayed(before *kmsg.MetadataResponse) {
+	r.awaitWhole(recoveryTime)
+	for _, h := range r.histories() {
+		// The controller may move a leader back to the preferred replica at any time.
+		was, is := describe(before, h.partition), describe(r.layout, h.partition)
+		if is.Leader != was.Leader && is.Leader != is.Replicas[0] {
+			r.failf("a stall of one second has moved the leader of %s from %d to %d", h.name, was.Leader, is.Leader)
 		}
 	}
 }

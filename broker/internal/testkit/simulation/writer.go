@@ -21,12 +21,20 @@ const (
 	minLargeBatch, maxLargeBatch = 16 << 10, 900 << 10
 	// fillPause is the pause between the batches that fill the disks.
 	fillPause = 50 * time.Millisecond
+	// maxPause limits the random pause between two batches. Long pauses make virtual time cheap.
+	maxPause = 4 * time.Second
+	// rushTime is how long writers write without a pause when a fault begins, so that it meets writes in flight.
+	rushTime = 50 * time.Millisecond
+	// maxBurst limits the batches that wait for one acknowledgement. A broker recognizes repetitions of the last five.
+	maxBurst = 3
+	// writeTimeout is how long a writer waits for a response, except in the standard setup.
+	writeTimeout = 5 * time.Second
 )
 
 // ErrRefused is the violation of a write that is refused for no reason that the manual gives.
 var ErrRefused = errors.New("refused without a reason")
 
-// writer writes to a partition of a drawn topic with acks=all, and repeats each batch until it is acknowledged.
+// writer writes to a partition of a drawn topic, and repeats each batch until it is acknowledged.
 type writer struct {
 	run     *drawnRun
 	history *history
@@ -38,6 +46,8 @@ type writer struct {
 	leader   int32 // -1 if unknown
 	// open is nil between transactions, and for a writer without them.
 	open *transaction
+	// next is the offset that follows the last acknowledged record.
+	next int64
 }
 
 // pending is a batch that waits for its acknowledgement.
@@ -50,24 +60,41 @@ type pending struct {
 	// sent says that a broker may have it, and encoded is what was sent under the present producer id.
 	sent    bool
 	encoded []byte
+	// offset is that of the last response.
+	offset int64
 }
 
 // write writes until stop ends. The last batch may then be unacknowledged.
 func (w *writer) write(stop context.Context) {
 	defer w.session.close()
-	deliver := w.deliver
-	if w.run.draw.has(transactionalWriters) {
+	deliver := func(stop context.Context, p *pending) { w.deliver(stop, p) }
+	switch {
+	case w.run.draw.has(transactionalWriters):
 		deliver = w.transact
 		defer w.abortOpen()
+	case w.run.draw.has(leaderAcks):
+		deliver = w.deliverWithMore
 	}
 	for w.run.filling.Load() && stop.Err() == nil {
 		deliver(stop, w.nextBatch(8, int(w.run.draw.diskSize/256)))
 		w.run.sleep(fillPause)
 	}
-	repeat(stop, w.random, w.history.rush, func() {
-		deliver(stop, w.nextBatch(1+w.random.IntN(3), w.batchSize()))
-	})
+	var rushUntil time.Time
+	for stop.Err() == nil {
+		deliver(stop, w.usualBatch())
+		if time.Now().Before(rushUntil) {
+			continue
+		}
+		select {
+		case <-stop.Done():
+		case <-time.After(upTo(w.random, maxPause)):
+		case <-w.history.rush:
+			rushUntil = time.Now().Add(rushTime)
+		}
+	}
 }
+
+func (w *writer) usualBatch() *pending { return w.nextBatch(1+w.random.IntN(3), w.batchSize()) }
 
 func (w *writer) batchSize() int {
 	d := w.run.draw
@@ -108,23 +135,32 @@ func (w *writer) nextBatch(records, size int) *pending {
 	return p
 }
 
-func (w *writer) deliver(stop context.Context, p *pending) {
-	w.history.partition.add(nil) // the history has the content
-	for ; stop.Err() == nil; w.run.sleep(retryBackoff * 3) {
-		offset, err := w.send(stop, p)
+func (w *writer) deliverWithMore(stop context.Context, first *pending) {
+	burst := []*pending{first}
+	for range w.random.IntN(maxBurst) {
+		burst = append(burst, w.usualBatch())
+	}
+	w.deliver(stop, burst...)
+}
+
+// deliver repeats a few batches until the last is acknowledged with acks=all. The others have acks=1, so that records
+// reach the leader while its followers sync.
+func (w *writer) deliver(stop context.Context, burst ...*pending) {
+	w.history.beginWait()
+	for began := time.Now(); stop.Err() == nil; w.run.sleep(w.backoff()) {
+		err := w.sendBurst(stop, burst)
 		if err == nil {
-			w.run.check(w.history.acknowledge(p.entries, offset))
-			w.history.attempted(nil)
-			if w.producer != nil {
-				w.producer.Sequence += int32(len(p.entries))
-			}
+			w.acknowledge(burst)
+			w.run.availability.waited(began)
 			return
 		}
 		w.history.attempted(err)
 		w.leader = -1
 		if errors.Is(err, kerr.RecordListTooLarge) {
 			// The operator has lowered segment.bytes. An earlier attempt may still have been stored.
-			w.history.sending(p.entries, 0, true)
+			for _, p := range burst {
+				w.history.sending(p.entries, 0, true)
+			}
 			w.producer = nil
 			return
 		}
@@ -135,34 +171,80 @@ func (w *writer) deliver(stop context.Context, p *pending) {
 		}
 		if hasGap {
 			// The leader may lack earlier batches for good, so the writer starts over as real producers do.
-			w.producer, p.encoded = nil, nil
+			w.producer = nil
+			for _, p := range burst {
+				p.encoded = nil
+			}
 		}
 	}
 }
 
-func (w *writer) send(ctx context.Context, p *pending) (offset int64, err error) {
+// backoff is short where the waits are measured. Elsewhere they are long, and retries would be most of the cost.
+func (w *writer) backoff() time.Duration {
+	if w.run.draw.standard {
+		return retryBackoff
+	}
+	return 3 * retryBackoff
+}
+
+// acknowledge notes a burst whose last batch is acknowledged. Only sequence numbers make that cover the others, which a
+// change of the leader may lose otherwise.
+func (w *writer) acknowledge(burst []*pending) {
+	if w.producer == nil {
+		burst = burst[len(burst)-1:]
+	}
+	for _, p := range burst {
+		if w.run.draw.standard && p.offset != w.next {
+			w.run.failf("%w: %s acknowledged the batch for offset %d at offset %d", ErrRecords, w.history.name,
+				w.next, p.offset)
+		}
+		w.next = p.offset + int64(len(p.entries))
+		w.run.check(w.history.acknowledge(p.entries, p.offset))
+		if w.producer != nil {
+			w.producer.Sequence += int32(len(p.entries))
+		}
+	}
+	w.history.attempted(nil)
+}
+
+func (w *writer) sendBurst(ctx context.Context, burst []*pending) (err error) {
 	if w.producer == nil && (w.open != nil || !w.run.draw.has(plainWriters)) {
 		if err := w.initProducer(ctx); err != nil {
-			return -1, err
+			return err
 		}
 	}
 	if w.leader < 0 {
 		if w.leader, err = w.session.findLeader(ctx, w.history.partition); err != nil {
-			return -1, err
+			return err
 		}
 	}
-	if p.encoded == nil || w.producer == nil {
-		w.encode(p)
+	earlier := 0
+	for i, p := range burst {
+		if p.encoded == nil || w.producer == nil {
+			w.encode(p, earlier)
+		}
+		earlier += len(p.entries)
+		acks := int16(1)
+		if i == len(burst)-1 {
+			acks = -1
+		}
+		if err := w.send(ctx, p, acks); err != nil {
+			return err
+		}
 	}
-	const timeout = 5 * time.Second
-	req := kafkatest.ProduceRequest(w.history.topic, w.history.index, -1, p.encoded)
+	return nil
+}
+
+func (w *writer) send(ctx context.Context, p *pending, acks int16) error {
+	timeout := w.run.availability.requestTimeout()
+	req := kafkatest.ProduceRequest(w.history.topic, w.history.index, acks, p.encoded)
 	if w.open != nil {
 		req.TransactionID = &w.history.name
 	}
-	req.TimeoutMillis = int32((timeout - shortTimeout).Milliseconds())
+	req.TimeoutMillis = int32((timeout * 4 / 5).Milliseconds())
 	resp, err := ask[*kmsg.ProduceResponse](ctx, w.session, w.leader, timeout, req)
 	if err != nil {
-		return -1, err
+		return err
 	}
 	result := resp.Topics[0].Partitions[0]
 	if err := refusal(w.leader, result.ErrorCode); err != nil {
@@ -170,9 +252,10 @@ func (w *writer) send(ctx context.Context, p *pending) (offset int64, err error)
 		if !w.mayBeRefused(p, err) {
 			w.run.failf("%w: a write to %s: %v", ErrRefused, w.history.name, err)
 		}
-		return -1, err
+		return err
 	}
-	return result.BaseOffset, nil
+	p.offset = result.BaseOffset
+	return nil
 }
 
 func (w *writer) initProducer(ctx context.Context) error {
@@ -190,10 +273,15 @@ func (w *writer) initProducer(ctx context.Context) error {
 	return refusal(node, resp.ErrorCode)
 }
 
-// encode makes a batch that the broker takes for a new one.
-func (w *writer) encode(p *pending) {
+// encode makes a batch that the broker takes for a new one. It follows a number of unacknowledged records.
+func (w *writer) encode(p *pending, earlier int) {
+	var producer *batch.Producer
+	if w.producer != nil {
+		producer = new(*w.producer)
+		producer.Sequence += int32(earlier)
+	}
 	var builder batch.Builder
-	builder.Reset(batch.Options{LeaderEpoch: -1, Codec: p.codec, Producer: w.producer, Transactional: w.open != nil})
+	builder.Reset(batch.Options{LeaderEpoch: -1, Codec: p.codec, Producer: producer, Transactional: w.open != nil})
 	size := batch.HeaderSize
 	for i, e := range p.entries {
 		const overhead = 64 // the key, the header and the lengths
@@ -204,6 +292,7 @@ func (w *writer) encode(p *pending) {
 	p.encoded, err = builder.Finish(nil)
 	w.run.check(err)
 	w.history.sending(p.entries, size, p.sent)
+	w.history.sendingBatch(p.encoded)
 	p.sent = true
 }
 
@@ -225,13 +314,17 @@ func (w *writer) mayBeRefused(p *pending, err error) bool {
 	return kerr.IsRetriable(err) && !errors.Is(err, kerr.CorruptMessage)
 }
 
-// watchWriters fails the run if a writer waits for too long while there is no fault and no full disk.
+// watchWriters fails the run if a writer waits for longer than the faults and the disks explain.
 func (r *drawnRun) watchWriters() {
 	for r.sleep(time.Second) {
 		for _, h := range r.histories() {
 			since, cause := h.waiting()
-			if cause != nil && r.availability.waited(since) && !r.watermarks.mayStop(time.Now().Add(-promisedWait)) {
-				r.failf("%w: %s has taken no write for %v: %v", kindOfWait(cause), h.name, promisedWait, cause)
+			if cause == nil || !r.availability.waited(since) {
+				continue
+			}
+			// In the standard setup, the other nodes take over from one whose disk is full.
+			if r.draw.standard || !r.watermarks.mayStop(time.Now().Add(-promisedWait)) {
+				r.failf("%w: %s has taken no write for %v: %v", kindOfWait(cause), h.name, r.availability.patience(), cause)
 			}
 		}
 	}

@@ -107,7 +107,7 @@ func (w *writer) end(stop context.Context, commit bool) {
 	if commit {
 		w.history.setVisibility(w.open.entries, undecided)
 	}
-	w.history.partition.add(nil)
+	w.history.beginWait()
 	for ; stop.Err() == nil; w.run.sleep(retryBackoff * 3) {
 		err := w.sendEnd(stop, commit)
 		w.history.attempted(err)
