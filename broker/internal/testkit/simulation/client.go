@@ -48,12 +48,13 @@ func (c *client) setNodes(ids []int32) { c.nodes.Store(&ids) }
 // session holds the connections of one goroutine.
 type session struct {
 	*client
-	conns map[int32]*peers.Conn
-	turn  int // of the nodes, for requests that any can answer
+	dialer peers.Dialer
+	conns  map[int32]*peers.Conn
+	turn   int // of the nodes, for requests that any can answer
 }
 
 func (c *client) newSession(turn int) *session {
-	return &session{client: c, conns: map[int32]*peers.Conn{}, turn: turn}
+	return &session{client: c, dialer: c.dialer, conns: map[int32]*peers.Conn{}, turn: turn}
 }
 
 func (s *session) close() {
@@ -84,7 +85,11 @@ func ask[R kmsg.Response](ctx context.Context, s *session, id int32, timeout tim
 	}
 	ctx, cancel := context.WithTimeout(ctx, timeout)
 	defer cancel()
-	resp, err := conn.Request(ctx, req)
+	send := conn.Request
+	if req.Key() == kmsg.AddPartitionsToTxn.Int16() {
+		send = conn.Do // Request would choose a version that only brokers use
+	}
+	resp, err := send(ctx, req)
 	if err != nil {
 		return none, fmt.Errorf("%s: %w", hostName(id), err)
 	}

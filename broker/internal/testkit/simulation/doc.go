@@ -4,19 +4,18 @@
 //
 // Its tests need a build tag and a flag of the linker; package virtualtime says why. Run them with `make simulation`.
 //
-// Run heals each fault before its checks. RunLiveness leaves some nodes broken, and requires progress from the others.
 // RunDrawn draws its setup, settings, workloads, actions and overlapping faults from the seed, and derives its checks
-// from them.
+// from them. Run pins the draw to the standard setup, with one fault in each round. RunLiveness leaves some nodes of
+// that setup broken, and requires progress from the others. RunMoves and RunRestores take the application from one
+// cluster to another.
 //
-// To add a fault, write a function in faults.go and list it in allFaults. It should draw the same number of random
-// values whatever the cluster does, so that the faults after it stay the same. For RunDrawn, list it in
-// overlappingFaults with the causes of its warnings, or an action in actions.
-// Whatever may delete or lose records must note that in allowances first.
-// Any change of these lists changes what each seed draws, so check the fixed seeds of TestDrawnSetups again.
+// To add a fault, list it in allFaults with the causes of its warnings. To add an action, list it in actions. Whatever
+// may delete or lose records must note that in allowances first. Any change of these lists changes what each seed
+// draws, so check the fixed seeds of TestDrawnSetups again.
 //
-// The goroutine that calls Run injects the faults and does the checks. Each partition has a producer, each starting
-// broker a goroutine, and one more watches how long the producers wait. The application of package apptest runs its own
-// clients, and so do the consumers of a drawn run.
+// The goroutine that calls RunDrawn injects the faults and does the checks. Each writer, consumer, starting broker and
+// flapping fault has a goroutine, and others watch how long the writers wait and what new leaders serve. The
+// application of package apptest runs its own clients.
 //
 // Lock order, where one is held while another is taken:
 //   - consumer.mu

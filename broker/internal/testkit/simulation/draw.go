@@ -26,6 +26,10 @@ const (
 	leaderAcks workload = "acks=1"
 	// transactionalWriters adds a reader, and makes all consumers read_committed.
 	transactionalWriters workload = "transactional writers"
+	// firstTransactions has transactional writers use version 1, in which they add each partition by request.
+	firstTransactions workload = "transactions of version 1"
+	// wideTransactions has one transactional writer for all partitions with which a topic is created.
+	wideTransactions workload = "transactions over several partitions"
 	// delays has the topics that are neither compacted nor tiered deliver to others, and adds a reader of those.
 	delays workload = "delays"
 	// transactions is the load of package readertest.
@@ -135,11 +139,14 @@ func newDraw(seed uint64, faults []string) *draw {
 func (d *draw) drawWorkloads(random *rand.Rand) {
 	d.workloads = someOf(random, 1, 2, []workload{
 		plainWriters, largeBatches, appendTimes, compaction, rackReaders, slowReaders, classicGroup, consumerGroup, queue,
-		transactionalWriters, delays,
+		transactionalWriters, delays, leaderAcks,
 	})
 	// Transactions change what every other workload may see, so they get more seeds.
 	if !d.has(transactionalWriters) && random.IntN(8) == 0 {
 		d.workloads = append(d.workloads, transactionalWriters)
+	}
+	if d.has(transactionalWriters) {
+		d.workloads = append(d.workloads, someOf(random, 0, 2, []workload{firstTransactions, wideTransactions})...)
 	}
 	// These two cost several times as much as any other.
 	if random.IntN(8) == 0 {

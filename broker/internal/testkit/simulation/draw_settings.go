@@ -27,6 +27,8 @@ const (
 	stopPercent     = "gregor.disk.write.stop.percent"
 )
 
+const bothPolicies = "compact,delete"
+
 // How often a key is drawn, in percent. A key gets more if it changes what may happen to records, and less if it only
 // changes how the work is done.
 const (
@@ -58,6 +60,8 @@ func hasBackup(d *draw) bool { return d.backup }
 func hasTiering(d *draw) bool { return d.tiering }
 
 func compacts(d *draw) bool { return d.has(compaction) }
+
+func hasApplication(d *draw) bool { return d.has(wholeApplication) }
 
 func hasQueue(d *draw) bool { return d.has(queue) }
 
@@ -112,6 +116,8 @@ func brokerKeys() []drawnKey {
 		{"num.recovery.threads.per.data.dir", seldom, "1 8", nil},
 		{"fetch.max.bytes", seldom, "1024 65536", nil},
 		{"max.incremental.fetch.session.cache.slots", seldom, "0 1 3", nil},
+		{"quota.window.num", seldom, "2 30", nil},
+		{"quota.window.size.seconds", seldom, "2", nil},
 		{"queued.max.request.bytes", seldom, "2097152", nil},
 
 		{"log.cleaner.threads", seldom, "2 4", nil},
@@ -215,7 +221,7 @@ func (d *draw) drawTopicSettings(random *rand.Rand, name string, replicas int) m
 	settings := map[string]string{"min.insync.replicas": fmt.Sprint(min(replicas, oneOf(random, 1, 1, 2, 2, 3)))}
 	switch {
 	case d.has(compaction) && random.IntN(3) > 0:
-		settings[cleanupPolicy] = oneOf(random, "compact", "compact,delete")
+		settings[cleanupPolicy] = oneOf(random, "compact", bothPolicies)
 	case d.tiering && random.IntN(3) > 0:
 		settings[remoteStorage] = "true"
 	}

@@ -53,7 +53,7 @@ func brokerExcuses() []excuse {
 		{"it is a timeout or a retry, which the faults exceed at its default", `*.retry.backoff.* *.write.timeout.ms
 			offsets.commit.timeout.ms controlled.shutdown.max.retries remote.list.offsets.* transaction.max.timeout.ms
 			transaction.abort.* gregor.auto.balance.interval.ms`},
-		{"no workload has quotas or throttled moves yet", `quota.* *.quota.* *.throttled.rate
+		{"no action throttles moves or the store yet", `*.quota.* *.throttled.rate
 			remote.log.manager.fetch.max.bytes.per.second`},
 		{"no workload has an archive, dead letters of its own or two-phase commits yet", `gregor.archive.*
 			errors.deadletterqueue.* transaction.two.phase.*`},

@@ -109,10 +109,11 @@ func (r *drawnRun) retire(t *drawnTopic) {
 	r.journal.printf("delete %s", t.name)
 }
 
-// startWriters starts one for each partition that has none.
+// startWriters starts writing to the partitions that have no writer.
 func (r *drawnRun) startWriters(t *drawnTopic) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
+	var lanes []*lane
 	for i := int32(len(t.all)); i < t.wantedPartitions; i++ {
 		h := &history{
 			partition: &partition{topic: t.name, index: i, rush: make(chan struct{}, 1)},
@@ -123,7 +124,14 @@ func (r *drawnRun) startWriters(t *drawnTopic) {
 			h.sentBatches = map[uint32]bool{}
 		}
 		t.all = append(t.all, h)
-		w := &writer{run: r, history: h, keys: t.keys, session: r.client.newSession(int(i)), random: r.fork(), leader: -1}
+		lanes = append(lanes, &lane{history: h, leader: -1})
+	}
+	width := 1
+	if r.draw.has(wideTransactions) {
+		width = max(width, len(lanes))
+	}
+	for some := range slices.Chunk(lanes, width) {
+		w := r.newWriter(t, some)
 		t.writers.Go(func() { w.write(t.writing) })
 	}
 }

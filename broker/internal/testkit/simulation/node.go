@@ -61,6 +61,8 @@ type process struct {
 	cancelStart context.CancelFunc
 	startEnded  chan struct{}
 	serving     atomic.Bool
+	// stopped gets the result of its stop first. It is nil until that begins.
+	stopped chan error
 	// ended says that it has been killed, although its goroutines may still run.
 	ended atomic.Bool
 	// failedToStart says that the start has ended with an error that the disk explains.
@@ -282,18 +284,25 @@ func (r *run) crash(nodes []*node, disconnect func(*simnet.Host), policy crashfs
 	}
 }
 
+// beginStop asks a broker to stop, unless it is still starting or has been asked.
+func (r *run) beginStop(n *node) {
+	p := n.process
+	if p.stopped != nil || !p.serving.Load() {
+		return
+	}
+	ctx, cancel := context.WithTimeout(r.ctx, stopTime)
+	p.stopped = make(chan error, 2)
+	context.AfterFunc(ctx, func() { p.stopped <- ctx.Err() })
+	go func() {
+		defer cancel()
+		p.stopped <- p.broker.Shutdown(ctx)
+	}()
+}
+
 // stop asks a broker that serves to stop, and waits for as long as a service manager. The caller must then kill it.
 func (r *run) stop(n *node) error {
-	ctx, cancel := context.WithTimeout(r.ctx, stopTime)
-	defer cancel()
-	b, stopped := n.process.broker, make(chan error, 1)
-	go func() { stopped <- b.Shutdown(ctx) }()
-	select {
-	case err := <-stopped:
-		return err
-	case <-ctx.Done():
-		return ctx.Err()
-	}
+	r.beginStop(n)
+	return <-n.process.stopped
 }
 
 // checkCleanStop takes the result of stop. A node may be kept from storing a last moment, and then keeps its disk.

@@ -2,6 +2,8 @@ package simulation
 
 import (
 	"errors"
+	"fmt"
+	"math"
 	"slices"
 	"strings"
 	"time"
@@ -38,6 +40,8 @@ func actions() []action {
 		{name: "trim-topic", do: func(r *drawnRun, t *drawnTopic) { r.trim(t.histories()) }},
 		{name: "trim-partition", do: func(r *drawnRun, t *drawnTopic) { r.trim([]*history{r.somePartition(t)}) }},
 		{name: "set-topic-key", do: (*drawnRun).setTopicKey},
+		{name: "change-flush", do: (*drawnRun).changeFlush},
+		{name: "change-policy", do: (*drawnRun).changePolicy, needs: compacts},
 		{name: "set-broker-key", do: (*drawnRun).setBrokerKey},
 		{name: "recreate-topic", do: (*drawnRun).recreateTopic},
 		{name: "add-partition", do: (*drawnRun).addPartition},
@@ -134,6 +138,28 @@ func (r *drawnRun) someKey(keys []drawnKey) (name, value string) {
 
 func (r *drawnRun) setTopicKey(t *drawnTopic) {
 	key, value := r.someKey(topicKeys())
+	r.set(t, key, value)
+}
+
+// changeFlush switches the syncs of a topic off or on.
+func (r *drawnRun) changeFlush(t *drawnTopic) {
+	r.set(t, flushMessages, oneOf(r.random, "1", fmt.Sprint(math.MaxInt64)))
+}
+
+// changePolicy leaves a topic only one of its two policies until the round is over. So the checks can still require
+// the work of both.
+func (r *drawnRun) changePolicy(t *drawnTopic) {
+	if t.settings[cleanupPolicy] != bothPolicies {
+		return
+	}
+	r.set(t, cleanupPolicy, oneOf(r.random, "compact", "delete"))
+	r.unfinished = append(r.unfinished, func() {
+		req := kafkatest.IncrementalAlterRequest(kmsg.ConfigResourceTypeTopic, t.name, kafkatest.Set(cleanupPolicy, bothPolicies))
+		administer(r.run, "setting the policy of "+t.name, req, alterCode, kerr.UnknownTopicOrPartition)
+	})
+}
+
+func (r *drawnRun) set(t *drawnTopic, key, value string) {
 	t.allowed.note(key, value)
 	r.journal.printf("set %s=%s on %s", key, value, t.name)
 	if r.disturbed {

@@ -24,6 +24,8 @@ type fault struct {
 	losesWrites bool
 	// reported means that the node must say what is wrong.
 	reported bool
+	// keepsUp means that the node must show new metadata in time, although it stalls.
+	keepsUp bool
 	// destroys means that the node loses data for good.
 	destroys bool
 	// causes are those of the warnings that it explains, besides byOutage.
@@ -55,6 +57,8 @@ func processFaults() []fault {
 			name: "blackout", begin: (*drawnRun).beginBlackout,
 			needs: isCluster, losesWrites: true, causes: byCrash, total: true, lasts: instant,
 		},
+		{name: "restart-all", begin: (*drawnRun).beginRestartOfAll, needs: isCluster, total: true},
+		{name: "slow-stop", begin: (*drawnRun).beginSlowStop, keepsUp: true, causes: byStall},
 		{
 			name: "flapping", begin: (*drawnRun).beginFlapping, needs: isStandard,
 			losesWrites: true, causes: byCrash, repeated: true, lasts: 25 * time.Second,
@@ -78,19 +82,13 @@ func diskFaults() []fault {
 			name: "hung-writes", begin: onBothDisks(func(d *disk) { d.hang(isChange) }, (*disk).hangRaft),
 			reported: true, causes: byStall,
 		},
-		{name: "hung-disks", begin: (*drawnRun).beginHungDisks, needs: isStandard, causes: byStall, lasts: time.Second},
+		{name: "hung-disks", begin: (*drawnRun).beginHungDisks, needs: isCluster, causes: byStall, lasts: time.Second},
 		{
 			name: "slow-disk", begin: slowing(onBothDisks((*disk).slowDown, (*disk).slowDownRaft)),
 			causes: byStall, lasts: instant,
 		},
-		{
-			name: "degraded-disk", begin: slowing(onDisk((*disk).degrade)),
-			needs: isStandard, causes: byStall, lasts: instant,
-		},
-		{
-			name: "stalling-disk", begin: slowing(onDisk((*disk).stallNowAndThen)),
-			needs: isStandard, causes: byStall, lasts: instant,
-		},
+		{name: "degraded-disk", begin: slowing(onDisk((*disk).degrade)), causes: byStall, lasts: instant},
+		{name: "stalling-disk", begin: slowing(onDisk((*disk).stallNowAndThen)), causes: byStall, lasts: instant},
 		{
 			name: "full-disk", begin: onBothDisks((*disk).fill, (*disk).fillRaft),
 			losesWrites: true, reported: true, causes: byFullDisk,
@@ -113,12 +111,12 @@ func networkFaults() []fault {
 		{name: "isolation", begin: cutting(clientHost), reported: true, silent: true},
 		{name: "cut-from-peers", begin: cutting(), needs: isCluster, reported: true},
 		{name: "broken-link", begin: (*drawnRun).beginBrokenLink, needs: isCluster, causes: byLink},
-		{name: "cut-link", begin: (*drawnRun).beginCutLink, needs: isStandard},
+		{name: "cut-link", begin: (*drawnRun).beginCutLink, needs: isCluster},
 		{name: "one-way-cut", begin: breaking(simnet.Firewall), needs: isStandard, causes: byLink, repeated: true},
 		{name: "large-packets", begin: breaking(simnet.DropLarge), needs: isStandard, causes: byLink, repeated: true},
 		{name: "packet-loss", begin: breaking(simnet.Lossy), needs: isStandard, causes: byLink, repeated: true},
-		{name: "flapping-network", begin: (*drawnRun).beginFlappingNetwork, needs: isStandard, repeated: true},
-		{name: "dropped-responses", begin: (*drawnRun).beginDroppedResponses, needs: isStandard},
+		{name: "flapping-network", begin: (*drawnRun).beginFlappingNetwork, needs: isCluster, repeated: true},
+		{name: "dropped-responses", begin: (*drawnRun).beginDroppedResponses, needs: hasApplication},
 		{name: "kill-without-dns", begin: (*drawnRun).beginKillWithoutDNS, needs: isStandard, causes: byDNS | byCrash},
 		{name: "silent-dns", begin: (*drawnRun).beginSilentDNS, needs: isCluster, causes: byDNS},
 		{name: "failing-store", begin: (*drawnRun).beginFailingStore, needs: (*draw).hasStore, causes: byStore},
@@ -128,6 +126,8 @@ func networkFaults() []fault {
 func machineFaults() []fault {
 	return []fault{
 		{name: "pause", begin: (*drawnRun).beginPause, causes: byStall, silent: true},
+		{name: "starved", begin: (*drawnRun).beginStarving, keepsUp: true, causes: byStall},
+		{name: "quotas", begin: (*drawnRun).beginQuotas, total: true},
 		{name: wrongClock, begin: (*drawnRun).beginWrongClock, needs: isCluster, causes: byClock},
 		{name: "slow-raft-disk", begin: (*drawnRun).beginSlowRaftDisk, needs: isCluster, causes: byStall},
 		{name: "full-raft-disk", begin: onDisk((*disk).fillRaft), needs: isCluster, causes: byFullDisk},
@@ -154,7 +154,7 @@ func damagingFaults() []fault {
 		},
 		{
 			name: "removed-directory", begin: (*drawnRun).beginRemovedDirectory,
-			needs: isStandard, destroys: true, causes: byDamage | byCrash,
+			needs: isCluster, destroys: true, causes: byDamage | byCrash,
 		},
 		{
 			name: "new-disk", begin: (*drawnRun).beginNewDisk,
@@ -194,7 +194,7 @@ func (r *drawnRun) beginFault(s step) {
 	if f.causes&byDamage != 0 {
 		r.damaged.Store(victim.name(), true)
 	}
-	if f.causes&byStall != 0 && !r.isAlone() {
+	if f.causes&byStall != 0 && !f.keepsUp && !r.isAlone() {
 		r.responses.Stall(victim.id)
 	}
 	r.destroyed = r.destroyed || f.destroys
@@ -354,6 +354,36 @@ func (r *drawnRun) stopOrKill(n *node) {
 	}
 	if r.isAlone() || (r.stepsInRound == 1 && !r.watermarks.mayStop(time.Now())) {
 		r.checkCleanStop(n, err)
+	}
+}
+
+// beginRestartOfAll stops all nodes at once, or one after the other, before it starts the first again.
+func (r *drawnRun) beginRestartOfAll(*node) func() {
+	running := slices.DeleteFunc(slices.Clone(r.nodes), func(n *node) bool { return n.process == nil })
+	if r.random.IntN(2) == 0 {
+		for _, n := range running {
+			r.beginStop(n)
+		}
+	}
+	for _, i := range r.random.Perm(len(running)) {
+		r.stopOrKill(running[i])
+	}
+	return r.startingInTurn(r.nodes)
+}
+
+// beginSlowStop asks a node that lacks CPU to stop, and lets the round go on meanwhile.
+func (r *drawnRun) beginSlowStop(n *node) func() {
+	r.beginStarving(n)
+	if r.random.IntN(2) == 0 {
+		n.disk.degrade()
+	}
+	r.beginStop(n)
+	p := n.process
+	return func() {
+		if n.process == p {
+			r.stopOrKill(n)
+			r.starting(n)()
+		}
 	}
 }
 

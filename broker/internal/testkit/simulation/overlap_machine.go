@@ -13,7 +13,14 @@ import (
 const wrongClock = "wrong-clock"
 
 // gate holds up the goroutines that pass it while it is shut. The zero value is open.
-type gate struct{ opened atomic.Pointer[chan struct{}] }
+type gate struct {
+	opened atomic.Pointer[chan struct{}]
+	// period, unless it is 0, has the gate open only for the first timeSlice of each such time.
+	period atomic.Int64
+}
+
+// timeSlice is how long a process that lacks CPU runs at a time.
+const timeSlice = 10 * time.Millisecond
 
 // shut does nothing if the gate is shut already.
 func (g *gate) shut() (open func()) {
@@ -31,6 +38,11 @@ func (g *gate) pass() {
 	if opened := g.opened.Load(); opened != nil {
 		<-*opened
 	}
+	if period := g.period.Load(); period > 0 {
+		if phase := time.Now().UnixNano() % period; phase >= int64(timeSlice) {
+			time.Sleep(time.Duration(period - phase))
+		}
+	}
 }
 
 // beginPause stops a process as SIGSTOP does. Its machine still accepts connections and data. Go cannot stop a
@@ -39,6 +51,15 @@ func (r *drawnRun) beginPause(n *node) func() {
 	d := n.disk
 	r.responses.Separate(n.id)
 	d.onRepair(d.paused.shut())
+	return d.repair
+}
+
+// beginStarving lets a process run only for a small part of the time, as a limit on its CPU does.
+func (r *drawnRun) beginStarving(n *node) func() {
+	d, period := n.disk, oneOf[time.Duration](r.random, 100, 100, 250, 500)*time.Millisecond
+	r.journal.printf("%s runs for %v in every %v", n.name(), timeSlice, period)
+	d.paused.period.Store(int64(period))
+	d.onRepair(func() { d.paused.period.Store(0) })
 	return d.repair
 }
 

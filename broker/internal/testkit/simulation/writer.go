@@ -34,20 +34,44 @@ const (
 // ErrRefused is the violation of a write that is refused for no reason that the manual gives.
 var ErrRefused = errors.New("refused without a reason")
 
-// writer writes to a partition of a drawn topic, and repeats each batch until it is acknowledged.
+// writer writes to partitions of a drawn topic in turn, and repeats each batch until it is acknowledged.
 type writer struct {
+	*lane   // the one whose turn it is
+	lanes   []*lane
 	run     *drawnRun
-	history *history
 	keys    int
 	session *session
 	random  *rand.Rand
-	// producer is nil for a plain writer, and until an idempotent one has an id.
+	// producer is nil for a plain writer, and until an idempotent one has an id. The lanes have its sequence numbers.
 	producer *batch.Producer
-	leader   int32 // -1 if unknown
 	// open is nil between transactions, and for a writer without them.
 	open *transaction
+}
+
+// lane is what a writer knows of one partition.
+type lane struct {
+	history  *history
+	leader   int32 // -1 if unknown
+	sequence int32
 	// next is the offset that follows the last acknowledged record.
 	next int64
+}
+
+func (r *drawnRun) newWriter(t *drawnTopic, lanes []*lane) *writer {
+	s := r.client.newSession(int(lanes[0].history.index))
+	s.dialer.ClientID = writerID
+	if r.draw.has(firstTransactions) {
+		s.dialer.Highest = firstTransactionVersions()
+	}
+	return &writer{lane: lanes[0], lanes: lanes, run: r, keys: t.keys, session: s, random: r.fork()}
+}
+
+// setProducer takes an id and an epoch with which nothing has been written.
+func (w *writer) setProducer(id int64, epoch int16) {
+	w.producer = &batch.Producer{ID: id, Epoch: epoch}
+	for _, l := range w.lanes {
+		l.sequence = 0
+	}
 }
 
 // pending is a batch that waits for its acknowledgement.
@@ -76,12 +100,16 @@ func (w *writer) write(stop context.Context) {
 		deliver = w.deliverWithMore
 	}
 	for w.run.filling.Load() && stop.Err() == nil {
-		deliver(stop, w.nextBatch(8, int(w.run.draw.diskSize/256)))
+		for _, w.lane = range w.lanes {
+			deliver(stop, w.nextBatch(8, int(w.run.draw.diskSize/256)))
+		}
 		w.run.sleep(fillPause)
 	}
 	var rushUntil time.Time
 	for stop.Err() == nil {
-		deliver(stop, w.usualBatch())
+		for _, w.lane = range w.lanes {
+			deliver(stop, w.usualBatch())
+		}
 		if time.Now().Before(rushUntil) {
 			continue
 		}
@@ -200,9 +228,7 @@ func (w *writer) acknowledge(burst []*pending) {
 		}
 		w.next = p.offset + int64(len(p.entries))
 		w.run.check(w.history.acknowledge(p.entries, p.offset))
-		if w.producer != nil {
-			w.producer.Sequence += int32(len(p.entries))
-		}
+		w.sequence += int32(len(p.entries))
 	}
 	w.history.attempted(nil)
 }
@@ -212,6 +238,9 @@ func (w *writer) sendBurst(ctx context.Context, burst []*pending) (err error) {
 		if err := w.initProducer(ctx); err != nil {
 			return err
 		}
+	}
+	if err := w.addPartition(ctx); err != nil {
+		return err
 	}
 	if w.leader < 0 {
 		if w.leader, err = w.session.findLeader(ctx, w.history.partition); err != nil {
@@ -239,7 +268,7 @@ func (w *writer) send(ctx context.Context, p *pending, acks int16) error {
 	timeout := w.run.availability.requestTimeout()
 	req := kafkatest.ProduceRequest(w.history.topic, w.history.index, acks, p.encoded)
 	if w.open != nil {
-		req.TransactionID = &w.history.name
+		req.TransactionID = new(w.transactionalID())
 	}
 	req.TimeoutMillis = int32((timeout * 4 / 5).Milliseconds())
 	resp, err := ask[*kmsg.ProduceResponse](ctx, w.session, w.leader, timeout, req)
@@ -268,7 +297,7 @@ func (w *writer) initProducer(ctx context.Context) error {
 		return err
 	}
 	if resp.ErrorCode == 0 {
-		w.producer = &batch.Producer{ID: resp.ProducerID, Epoch: resp.ProducerEpoch}
+		w.setProducer(resp.ProducerID, resp.ProducerEpoch)
 	}
 	return refusal(node, resp.ErrorCode)
 }
@@ -278,7 +307,7 @@ func (w *writer) encode(p *pending, earlier int) {
 	var producer *batch.Producer
 	if w.producer != nil {
 		producer = new(*w.producer)
-		producer.Sequence += int32(earlier)
+		producer.Sequence = w.sequence + int32(earlier)
 	}
 	var builder batch.Builder
 	builder.Reset(batch.Options{LeaderEpoch: -1, Codec: p.codec, Producer: producer, Transactional: w.open != nil})

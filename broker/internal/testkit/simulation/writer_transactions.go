@@ -34,11 +34,28 @@ const (
 	undecided
 )
 
-// transaction is what a transactional writer has open. Its partition's history gives it its transactional id.
+// transaction is what a transactional writer has open.
 type transaction struct {
-	entries []*entry
+	entries map[*history][]*entry
 	began   time.Time
+	// added has the partitions that the coordinator has accepted in version 1.
+	added []*history
+	// hasStrayRequest says that a request to the coordinator has had no response, and may still arrive.
+	hasStrayRequest bool
 }
+
+func (t *transaction) setVisibility(v visibility) {
+	for h, entries := range t.entries {
+		h.setVisibility(entries, v)
+	}
+}
+
+// firstTransactionVersions returns the highest versions of a producer from before KIP-890.
+func firstTransactionVersions() map[int16]int16 {
+	return map[int16]int16{kmsg.Produce.Int16(): 10, kmsg.EndTxn.Int16(): 3}
+}
+
+func (w *writer) transactionalID() string { return w.lanes[0].history.name }
 
 // setVisibility notes the progress of a commit. From its request on, compaction may prefer the records to older ones.
 func (h *history) setVisibility(entries []*entry, v visibility) {
@@ -78,7 +95,7 @@ func (w *writer) isForgotten(err error) bool {
 	}
 	w.history.mu.Lock()
 	defer w.history.mu.Unlock()
-	for _, e := range slices.Backward(w.open.entries) {
+	for _, e := range slices.Backward(w.open.entries[w.history]) {
 		if e.offset >= 0 {
 			return w.history.mayBeDeleted(e)
 		}
@@ -89,15 +106,17 @@ func (w *writer) isForgotten(err error) bool {
 // transact writes a batch in a transaction, which it then commits, aborts, or leaves open for the next.
 func (w *writer) transact(stop context.Context, p *pending) {
 	if w.open == nil {
-		w.open = &transaction{began: time.Now()}
+		w.open = &transaction{began: time.Now(), entries: map[*history][]*entry{}}
+	}
+	if w.open.entries[w.history] == nil {
 		w.history.expectMarker()
 	}
-	w.open.entries = append(w.open.entries, p.entries...)
+	w.open.entries[w.history] = append(w.open.entries[w.history], p.entries...)
 	w.deliver(stop, p)
 	switch {
 	case w.producer == nil:
 		w.open = nil // the next InitProducerId aborts it
-	case stop.Err() == nil && w.random.IntN(3) > 0:
+	case stop.Err() == nil && w.random.IntN(3*len(w.lanes)) < 2:
 		w.end(stop, w.random.IntN(4) > 0)
 	}
 }
@@ -105,7 +124,7 @@ func (w *writer) transact(stop context.Context, p *pending) {
 // end repeats EndTxn until the transaction has ended.
 func (w *writer) end(stop context.Context, commit bool) {
 	if commit {
-		w.history.setVisibility(w.open.entries, undecided)
+		w.open.setVisibility(undecided)
 	}
 	w.history.beginWait()
 	for ; stop.Err() == nil; w.run.sleep(retryBackoff * 3) {
@@ -113,7 +132,7 @@ func (w *writer) end(stop context.Context, commit bool) {
 		w.history.attempted(err)
 		switch {
 		case err == nil && commit:
-			w.history.setVisibility(w.open.entries, visible)
+			w.open.setVisibility(visible)
 		case err == nil:
 		case isFenced(err) && w.mayBeFenced():
 			w.producer = nil
@@ -122,27 +141,59 @@ func (w *writer) end(stop context.Context, commit bool) {
 		default:
 			continue
 		}
+		if w.open.hasStrayRequest && w.run.draw.has(firstTransactions) {
+			w.producer = nil // in version 1 only a new epoch keeps that request from the next transaction
+		}
 		w.open = nil
 		return
 	}
 }
 
 func (w *writer) sendEnd(ctx context.Context, commit bool) error {
-	node, err := w.session.findTransactionCoordinator(ctx, w.history.name)
-	if err != nil {
-		return err
-	}
 	req := kmsg.NewPtrEndTxnRequest()
-	req.TransactionalID, req.Commit = w.history.name, commit
+	req.TransactionalID, req.Commit = w.transactionalID(), commit
 	req.ProducerID, req.ProducerEpoch = w.producer.ID, w.producer.Epoch
-	resp, err := ask[*kmsg.EndTxnResponse](ctx, w.session, node, 5*shortTimeout, req)
+	resp, node, err := askCoordinator[*kmsg.EndTxnResponse](ctx, w, req)
 	if err != nil {
 		return err
 	}
-	if resp.ErrorCode == 0 {
-		w.producer.ID, w.producer.Epoch, w.producer.Sequence = resp.ProducerID, resp.ProducerEpoch, 0
+	if resp.ErrorCode == 0 && !w.run.draw.has(firstTransactions) {
+		w.setProducer(resp.ProducerID, resp.ProducerEpoch)
 	}
 	return refusal(node, resp.ErrorCode)
+}
+
+// addPartition adds the present partition to an open transaction of version 1.
+func (w *writer) addPartition(ctx context.Context) error {
+	if w.open == nil || !w.run.draw.has(firstTransactions) || slices.Contains(w.open.added, w.history) {
+		return nil
+	}
+	req := kmsg.NewPtrAddPartitionsToTxnRequest()
+	req.Version, req.TransactionalID = 3, w.transactionalID()
+	req.ProducerID, req.ProducerEpoch = w.producer.ID, w.producer.Epoch
+	req.Topics = []kmsg.AddPartitionsToTxnRequestTopic{{Topic: w.history.topic, Partitions: []int32{w.history.index}}}
+	resp, node, err := askCoordinator[*kmsg.AddPartitionsToTxnResponse](ctx, w, req)
+	if err != nil {
+		return err
+	}
+	err = refusal(node, resp.Topics[0].Partitions[0].ErrorCode)
+	switch {
+	case err == nil:
+		w.open.added = append(w.open.added, w.history)
+	case isFenced(err) && !w.mayBeFenced():
+		w.run.failf("%w: adding %s to a transaction: %v", ErrRefused, w.history.name, err)
+	}
+	return err
+}
+
+// askCoordinator sends a request about the open transaction.
+func askCoordinator[R kmsg.Response](ctx context.Context, w *writer, req kmsg.Request) (resp R, node int32, err error) {
+	if node, err = w.session.findTransactionCoordinator(ctx, w.transactionalID()); err != nil {
+		return resp, node, err
+	}
+	resp, err = ask[R](ctx, w.session, node, writeTimeout, req)
+	w.open.hasStrayRequest = w.open.hasStrayRequest || err != nil
+	return resp, node, err
 }
 
 // abortOpen tries to abort what a writer that stops has left open. After a fault, the timeout may have to do that.
@@ -159,8 +210,8 @@ func (w *writer) initRequest(ctx context.Context) (*kmsg.InitProducerIDRequest, 
 	if !w.run.draw.has(transactionalWriters) {
 		return kmsg.NewPtrInitProducerIDRequest(), w.session.anyNode(), nil
 	}
-	req := kafkatest.InitProducerIDRequest(&w.history.name, -1, -1)
+	req := kafkatest.InitProducerIDRequest(new(w.transactionalID()), -1, -1)
 	req.TransactionTimeoutMillis = int32(transactionTimeout.Milliseconds())
-	node, err := w.session.findTransactionCoordinator(ctx, w.history.name)
+	node, err := w.session.findTransactionCoordinator(ctx, w.transactionalID())
 	return req, node, err
 }
