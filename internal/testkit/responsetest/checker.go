@@ -28,6 +28,7 @@ type Checker struct {
 	topics    map[string]*topic
 	names     map[topicID]string
 	compacted map[string]bool     // by the name in CreateTopics
+	minISR    map[string]int      // the same
 	separated map[int32]moment    // since when
 	stalled   map[int32]time.Time // since when
 	damaged   map[replicaName]bool
@@ -71,7 +72,7 @@ type exchange struct {
 func New(logf func(format string, args ...any)) *Checker {
 	c := &Checker{
 		logf: logf, compacted: map[string]bool{}, separated: map[int32]moment{}, stalled: map[int32]time.Time{},
-		damaged: map[replicaName]bool{}, breaches: map[Rule]int{}, examples: map[Rule][]string{},
+		minISR: map[string]int{}, damaged: map[replicaName]bool{}, breaches: map[Rule]int{}, examples: map[Rule][]string{},
 	}
 	c.Forget()
 	return c
@@ -110,11 +111,18 @@ func (c *Checker) Stall(node int32) {
 }
 
 // Damage declares that a node has wrong bytes in a segment of a partition, such as "orders-0". That is no passing
-// trouble, so its fetches of that partition may fail with CORRUPT_MESSAGE, as in Kafka.
+// trouble, so until Repair its fetches of that partition may fail with CORRUPT_MESSAGE, as in Kafka.
 func (c *Checker) Damage(node int32, partition string) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	c.damaged[replicaName{node, partition}] = true
+}
+
+// Repair declares that all damage has been repaired.
+func (c *Checker) Repair() {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	clear(c.damaged)
 }
 
 // Rejoin declares that all nodes have caught up with their cluster.

@@ -206,6 +206,11 @@ func TestErrors(t *testing.T) {
 			s.Damage(0, s.topic+"-0")
 			s.fetch(read{err: kerr.CorruptMessage})
 		}},
+		{"a repaired replica", KnownError, func(s *script) {
+			s.Damage(0, s.topic+"-0")
+			s.Repair()
+			s.fetch(read{err: kerr.CorruptMessage})
+		}},
 		{"another replica is damaged", KnownError, func(s *script) {
 			s.Damage(1, s.topic+"-0")
 			s.Damage(0, s.topic+"-1")
@@ -221,6 +226,14 @@ func TestErrors(t *testing.T) {
 		}},
 		{"a leader with a short ISR refuses a fetch of one partition", legal, func(s *script) {
 			refuseTwice(s, func() { showShortISR(s) })
+		}},
+		{"a leader with enough replicas in its ISR refuses", LeaderServes, func(s *script) {
+			refuseTwice(s, func() {
+				resp := s.layout(0, 0, 1)
+				shown := &resp.Topics[0].Partitions[0]
+				shown.Replicas, shown.ISR = []int32{0, 1, 2}, []int32{0, 1}
+				s.metadata(resp)
+			})
 		}},
 		{"a leader with a short ISR refuses a fetch of several", LeaderServes, func(s *script) {
 			refused := read{err: kerr.NotLeaderForPartition}

@@ -1,7 +1,9 @@
 package responsetest
 
 import (
+	"cmp"
 	"slices"
+	"strconv"
 	"strings"
 	"time"
 
@@ -27,6 +29,9 @@ type topic struct {
 	partitions map[int32]*partition
 }
 
+// defaultMinISR is min.insync.replicas of a topic in a cluster, unless its creation has named another.
+const defaultMinISR = 2
+
 func (c *Checker) noteCreation(req *kmsg.CreateTopicsRequest) {
 	for _, t := range req.Topics {
 		compacts := slices.ContainsFunc(t.Configs, func(config kmsg.CreateTopicsRequestTopicConfig) bool {
@@ -34,6 +39,12 @@ func (c *Checker) noteCreation(req *kmsg.CreateTopicsRequest) {
 		})
 		// The request may fail, so a name that was ever compacted stays so.
 		c.compacted[t.Topic] = c.compacted[t.Topic] || compacts
+		for _, config := range t.Configs {
+			if config.Name == "min.insync.replicas" && config.Value != nil {
+				minISR, _ := strconv.Atoi(*config.Value) // the broker refuses anything else
+				c.minISR[t.Topic] = max(c.minISR[t.Topic], minISR)
+			}
+		}
 	}
 }
 
@@ -160,11 +171,11 @@ func (c *Checker) checkTopic(x *exchange, name string, shown kmsg.MetadataRespon
 		}
 	}
 	for _, one := range shown.Partitions {
-		c.checkLeadership(x, c.partition(x, name, shown.TopicID, one.Partition), one)
+		c.checkLeadership(x, c.partition(x, name, shown.TopicID, one.Partition), one, cmp.Or(c.minISR[name], defaultMinISR))
 	}
 }
 
-func (c *Checker) checkLeadership(x *exchange, p *partition, shown kmsg.MetadataResponseTopicPartition) {
+func (c *Checker) checkLeadership(x *exchange, p *partition, shown kmsg.MetadataResponseTopicPartition, minISR int) {
 	if p.shownAt.IsZero() {
 		p.shownAt = time.Now()
 	}
@@ -183,7 +194,7 @@ func (c *Checker) checkLeadership(x *exchange, p *partition, shown kmsg.Metadata
 	for node, r := range p.nodes {
 		if node == shown.Leader && !newEpoch {
 			r.namedAt = x.sentAt
-			r.hasShortISR = len(shown.ISR) < len(shown.Replicas)
+			r.hasShortISR = len(shown.ISR) < min(minISR, len(shown.Replicas))
 		} else {
 			r.refusingSince = time.Time{}
 		}

@@ -63,7 +63,7 @@ type replica struct {
 	servedAt   time.Time
 	// refusingSince is when it began to answer NOT_LEADER, and namedAt when Metadata last called it the leader.
 	refusingSince, namedAt time.Time
-	// hasShortISR says that this Metadata has shown a replica outside the ISR.
+	// hasShortISR says that this Metadata has shown fewer than min.insync.replicas in the ISR.
 	hasShortISR bool
 }
 

@@ -115,6 +115,9 @@ func (t *term) logDecision(level slog.Level, message string, d *decision) {
 	if len(next.ELR)+len(before.ELR) > 0 {
 		attrs = append(attrs, "elr", next.ELR)
 	}
+	if d.electedUncleanly() && len(before.ELR) > 0 {
+		attrs = append(attrs, "elr before", before.ELR)
+	}
 	if !slices.Equal(next.Replicas, before.Replicas) {
 		attrs = append(attrs, "replicas", next.Replicas, "replicas before", before.Replicas)
 	}

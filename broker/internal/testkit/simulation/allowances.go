@@ -82,6 +82,8 @@ type risk uint8
 const (
 	ofUncleanElection risk = 1 << iota
 	ofUnsyncedWrites
+	// ofUnknownEnd is damage that leaves a replica in doubt of its end. It explains a gap, but no missing record.
+	ofUnknownEnd
 )
 
 func newAllowances(w *watermarks, settings map[string]string) *allowances {
@@ -135,6 +137,12 @@ func (a *allowances) largestValues() int {
 	a.mu.Lock()
 	defer a.mu.Unlock()
 	return int(a.segmentBytes - a.segmentBytes/50 - overhead)
+}
+
+func (a *allowances) isUnsynced() bool {
+	a.mu.Lock()
+	defer a.mu.Unlock()
+	return a.unsynced
 }
 
 func (a *allowances) keepsDeletedFiles() bool {

@@ -38,6 +38,8 @@ type reading struct {
 	risksEnd time.Time
 	// offloaded says that the records below start may be in the remote store.
 	offloaded bool
+	// journal counts the excuses that it needs.
+	journal *journal
 }
 
 // sighting is a record in a reading.
@@ -99,7 +101,7 @@ func (h *history) compare(r reading, seen map[*entry][]sighting) (gone, lost []*
 		case e.offset >= r.start && e.offset < r.from:
 			// An earlier audit has read it.
 		case len(places) > 0 && !inPlace && !e.repeatable:
-			if !r.mayHaveEarlierAttempt(e, seen) {
+			if !r.journal.excuses(earlierAttempt, r.mayHaveEarlierAttempt(e, seen)) {
 				return nil, nil, fmt.Errorf("%w: %s has %s at %v", ErrRecords, h.name, e, places)
 			}
 			lost = append(lost, e)
@@ -226,7 +228,7 @@ func (h *history) checkReplica(log []byte) error {
 
 // audit reads what is new in a partition, or all of it, and checks it. It returns how many records were lost.
 func (r *drawnRun) audit(h *history, whole bool, risks risk) (int, error) {
-	got := reading{began: time.Now(), risks: risks, risksEnd: r.repairedAt}
+	got := reading{began: time.Now(), risks: risks, risksEnd: r.repairedAt, journal: r.journal}
 	leader, err := r.admin.findLeader(r.ctx, h.partition)
 	if err != nil {
 		return 0, err
@@ -249,6 +251,7 @@ func (r *drawnRun) audit(h *history, whole bool, risks risk) (int, error) {
 	if err := r.readToEnd(leader, h.partition, &got); err != nil {
 		return 0, err
 	}
+	r.check(r.checkStart(h, min(listed.Offset, got.start), got.batches))
 	return h.accept(got)
 }
 

@@ -57,7 +57,7 @@ func TestOnlyAnUncleanElectionBringsBackAnEarlierAttempt(t *testing.T) {
 	} {
 		e := &entry{offset: acknowledged}
 		h := &history{allowed: newAllowances(&watermarks{}, nil), entries: []*entry{e}}
-		r := reading{began: time.Now(), risks: test.risks, risksEnd: time.Now()}
+		r := reading{journal: &journal{}, began: time.Now(), risks: test.risks, risksEnd: time.Now()}
 		_, lost, err := h.compare(r, map[*entry][]sighting{e: {{offset: test.offset}}})
 		if !errors.Is(err, test.want) || (err == nil && len(lost) != 1) {
 			t.Errorf("%s: got %v and %d lost records, want %v", test.name, err, len(lost), test.want)

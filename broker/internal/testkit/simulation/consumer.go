@@ -42,6 +42,7 @@ type consumer struct {
 	random *rand.Rand
 	// slow says that it pauses now and then, and fetches little at a time.
 	slow    bool
+	reset   resetPolicy
 	stop    context.CancelFunc
 	running sync.WaitGroup
 
@@ -49,6 +50,10 @@ type consumer struct {
 	received map[*entry]bool
 	newest   map[*history]time.Time // when the newest record that it has received was sent
 	lastErr  error
+	// positions has an offset that the client has reached in each partition. It may be further, behind markers or a gap.
+	positions    map[int32]int64
+	jumps        map[*history][]jump
+	outOfRangeAt time.Time
 	// delivered has the records that a reader of a target has received.
 	delivered map[*entry]delivery
 }
@@ -62,24 +67,14 @@ func (r *drawnRun) newConsumer(t *drawnTopic, kind workload) *consumer {
 		run: r, topic: t, kind: kind, random: r.fork(),
 		name:     fmt.Sprint(t.identity, ".", slices.Index(consumerKinds(), kind)),
 		received: map[*entry]bool{}, newest: map[*history]time.Time{}, delivered: map[*entry]delivery{},
+		positions: map[int32]int64{}, jumps: map[*history][]jump{},
 	}
 	c.slow = c.random.IntN(2) == 0 || kind == slowReaders
+	if kind != queue && kind != delays {
+		c.reset = oneOf(c.random, byClient, toEnd, noReset)
+	}
 	r.consumersByID.Store(c.name, c)
 	return c
-}
-
-// mayMissLogStart reports whether a consumer that has found the log start can be out of range again with its next fetch.
-func (r *drawnRun) mayMissLogStart(clientID string) bool {
-	found, isConsumer := r.consumersByID.Load(clientID)
-	if !isConsumer {
-		return false
-	}
-	c := found.(*consumer)
-	if c.slow {
-		return true // it can pause before that fetch, and be restarted or overtaken meanwhile
-	}
-	// franz-go sends that fetch only when its fetch of the node's other partitions has returned.
-	return c.topic.allowed.deletes(time.Now().Add(-fetchWait), 0)
 }
 
 func (c *consumer) String() string { return fmt.Sprintf("%s (%s)", c.name, c.kind) }
@@ -94,12 +89,21 @@ func (c *consumer) options(ctx context.Context) []kgo.Opt {
 		kgo.Dialer(c.run.dial), kgo.DisableClientMetrics(), kgo.ConsumeTopics(topic),
 		// franz-go finds new partitions, and a new leader after a share fetch has timed out, only in this way.
 		kgo.MetadataMaxAge(20 * time.Second), kgo.MetadataMinAge(2 * time.Second),
+		// By default it waits five seconds once it has been out of range six times. A retention that is shorter than
+		// that has then moved the log start again, every time.
+		kgo.RetryBackoffFn(func(failures int) time.Duration { return min(time.Duration(failures)*retryBackoff, time.Second) }),
 	}
 	if c.slow {
 		options = append(options, kgo.FetchMaxPartitionBytes(oneOf[int32](c.random, 1, 4<<10, 256<<10)))
 	}
 	if c.run.draw.has(transactionalWriters) && c.kind != queue { // a queue has it as a setting of its group
 		options = append(options, kgo.FetchIsolationLevel(kgo.ReadCommitted()))
+	}
+	if c.reset != byClient {
+		options = append(options, kgo.ConsumeResetOffset(kgo.NoResetOffset().AtStart()))
+	}
+	if c.kind == classicGroup || c.kind == consumerGroup {
+		options = append(options, kgo.AdjustFetchOffsetsFn(c.noteCommitted))
 	}
 	switch c.kind {
 	case rackReaders:
@@ -118,6 +122,9 @@ func (c *consumer) options(ctx context.Context) []kgo.Opt {
 func (c *consumer) start() {
 	ctx, stop := context.WithCancel(c.run.ctx)
 	c.stop = stop
+	c.mu.Lock()
+	clear(c.positions)
+	c.mu.Unlock()
 	client, err := kgo.NewClient(c.options(ctx)...)
 	if !c.run.check(err) {
 		return
@@ -138,8 +145,9 @@ func (c *consumer) kill() {
 
 func (c *consumer) poll(ctx context.Context, client *kgo.Client) {
 	fetches := client.PollFetches(ctx)
-	fetches.EachError(c.noteError)
 	fetches.EachRecord(c.receive)
+	fetches.EachError(c.noteError)
+	c.handleOutOfRange(ctx, client, fetches)
 	if c.kind == queue {
 		fetches.EachRecord(func(record *kgo.Record) { record.Ack(kgo.AckAccept) })
 		_ = client.FlushAcks(ctx) // the records come again
@@ -160,10 +168,13 @@ func (c *consumer) poll(ctx context.Context, client *kgo.Client) {
 	}
 }
 
-func (c *consumer) noteError(_ string, _ int32, err error) {
+func (c *consumer) noteError(_ string, index int32, err error) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	c.lastErr = err
+	if _, goesBack := errors.AsType[*kgo.ErrDataLoss](err); goesBack {
+		delete(c.positions, index)
+	}
 }
 
 func (c *consumer) receive(record *kgo.Record) {
@@ -204,6 +215,7 @@ func (c *consumer) accept(h *history, name []byte, record *kgo.Record) error {
 	if c.kind == delays {
 		return c.checkDelivery(h, e, record)
 	}
+	c.advance(h, record.Offset)
 	return nil
 }
 
@@ -216,6 +228,7 @@ func (c *consumer) forget(h *history) {
 	for _, e := range h.entries {
 		delete(c.received, e)
 	}
+	delete(c.jumps, h)
 }
 
 // checkProgress requires a record from each partition that was sent after a time.
@@ -238,14 +251,12 @@ func (c *consumer) checkComplete(h *history, before time.Time) error {
 	h.mu.Lock()
 	defer h.mu.Unlock()
 	for _, e := range h.entries {
-		// A trim that fails can hide a record from the consumer, until a crash or an election brings it back.
-		mayHaveBeenHidden := e.offset < h.trimRequested && !e.trimmed
-		excused := e.gone || h.mayBeCompacted(e) || mayHaveBeenHidden
+		excused := e.gone || h.mayBeCompacted(e)
 		if c.kind == delays {
 			excused = h.mayBeUndelivered(e)
 		}
 		due := e.ackedBefore(before) && e.visibility == visible && !excused
-		if due && !c.received[e] && !c.mayHavePassedInGap(h, e) {
+		if due && !c.received[e] && !c.hasJumped(h, e) && !c.mayHavePassedInGap(h, e) {
 			return fmt.Errorf("%s lacks %s of %s%s; its last error is %v", c, e, h.name, afterRisk(h), c.lastErr)
 		}
 	}
@@ -265,8 +276,7 @@ func (c *consumer) mayHavePassedInGap(h *history, missing *entry) bool {
 		}
 		isBeyondGap = true
 	}
-	subject := fmt.Sprintf("topic=%s partition=%d ", h.topic, h.index)
-	return isBeyondGap && c.run.journal.countLines(`msg="unclean leader election;`, subject) > 1
+	return c.run.journal.excuses(passedInGap, isBeyondGap && h.setbacks.elections > 1)
 }
 
 func afterRisk(h *history) string {

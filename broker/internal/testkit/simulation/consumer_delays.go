@@ -47,8 +47,7 @@ func (h *history) mayBeStoredAgain(e *entry, first, second delivery) bool {
 	}
 	// Retention waits for the delivery.
 	afterDelivery := second.appended+h.allowed.clockError.Milliseconds() >= first.delivered
-	return first.appended != second.appended && afterDelivery &&
-		h.allowed.deletes(e.sent, h.bytes-e.bytesBefore+h.repeatedBytes)
+	return first.appended != second.appended && afterDelivery && h.mayExpire(e)
 }
 
 // originOf returns the history that has a delivered record, or nil if it is from an earlier topic of the same name.
@@ -65,7 +64,8 @@ func (t *drawnTopic) originOf(name []byte) *history {
 func (c *consumer) checkDelivery(h *history, e *entry, record *kgo.Record) error {
 	at := deliveryOf(record)
 	first, ok := c.delivered[e]
-	if ok && first.place != at.place && !e.repeatable && !h.mayBeStoredAgain(e, first, at) {
+	isTwice := ok && first.place != at.place && !e.repeatable
+	if isTwice && !c.run.journal.excuses(storedAgain, h.mayBeStoredAgain(e, first, at)) {
 		return fmt.Errorf("%w: %s of %s arrives as %+v and as %+v%s", ErrDelivery, e, h.name, first, at, afterRisk(h))
 	}
 	c.delivered[e] = at
@@ -78,6 +78,6 @@ func (c *consumer) checkDelivery(h *history, e *entry, record *kgo.Record) error
 // mayBeUndelivered reports whether a record may have been dropped while it waited, or in its target. Retention is no
 // reason for that. h.mu must be held.
 func (h *history) mayBeUndelivered(e *entry) bool {
-	mayBeLost := e.gone && h.allowed.hasBeenAtRisk()
+	mayBeLost := e.gone && h.setbacks.inRun != 0
 	return mayBeLost || e.offset < h.trimRequested || h.allowed.watermarks.mayDelete(e.sent)
 }

@@ -176,7 +176,7 @@ func (d *draw) drawTopic(random *rand.Rand, name string) topicDraw {
 		name:       name,
 		partitions: oneOf[int32](random, 1, 1, 2, 4),
 		replicas:   min(d.nodes, oneOf(random, 1, 2, 2, 3, 3)),
-		keys:       oneOf(random, 3, 50, 5000),
+		keys:       oneOf(random, 3, 20+random.IntN(40), 5000),
 	}
 	t.settings = d.drawTopicSettings(random, name, t.replicas)
 	return t

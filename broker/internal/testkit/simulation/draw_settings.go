@@ -32,9 +32,10 @@ const bothPolicies = "compact,delete"
 // How often a key is drawn, in percent. A key gets more if it changes what may happen to records, and less if it only
 // changes how the work is done.
 const (
-	always = 100
-	often  = 35
-	seldom = 8
+	always    = 100
+	often     = 35
+	sometimes = 20
+	seldom    = 8
 )
 
 // drawnKey is a setting with the values that it is drawn from. They include the edges of its range, as far as a cluster
@@ -180,7 +181,7 @@ func topicKeys() []drawnKey {
 		{segmentBytes, often, "1024 16384 65536 1048576", nil},
 		{"segment.ms", often, "1 5000 20000 604800000", nil},
 		{uncleanElection, often, "true", isCluster},
-		{flushMessages, seldom, "2 100 9223372036854775807", nil},
+		{flushMessages, sometimes, "2 100 9223372036854775807", nil},
 		{"flush.ms", seldom, "0 1000", nil},
 		{"file.delete.delay.ms", seldom, "0 1000 600000", nil},
 		{"segment.index.bytes", seldom, "4 64", nil},

@@ -17,11 +17,11 @@ import (
 	"gregor/internal/testkit/seedtest"
 )
 
-// excuse is why the keys that match some patterns of path.Match are not drawn.
-type excuse struct{ reason, patterns string }
+// omission is why the keys that match some patterns of path.Match are not drawn.
+type omission struct{ reason, patterns string }
 
-func brokerExcuses() []excuse {
-	return []excuse{
+func brokerExcuses() []omission {
+	return []omission{
 		{"the setup sets it", `broker.rack log.dirs listeners advertised.listeners node.id gregor.cluster gregor.remote.url
 			gregor.remote.backup replica.selector.class`},
 		{"it is the default of a topic key, which is drawn or excused", `log.cleanup.policy log.retention.bytes
@@ -64,8 +64,8 @@ func brokerExcuses() []excuse {
 	}
 }
 
-func topicExcuses() []excuse {
-	return []excuse{
+func topicExcuses() []omission {
+	return []omission{
 		{"the setup or a workload sets it", `cleanup.policy min.insync.replicas remote.storage.enable message.timestamp.type
 			gregor.deliver.to`},
 		{"the application sets it", `gregor.deliver.headers gregor.retention.groups errors.deadletterqueue.*
@@ -95,10 +95,10 @@ func TestEveryKeyIsDrawnOrExcused(t *testing.T) {
 	checkKeys(t, "topic", ofTopics, topicKeys(), topicExcuses())
 }
 
-func checkKeys(t *testing.T, kind string, declared []config.Entry, drawn []drawnKey, excuses []excuse) {
+func checkKeys(t *testing.T, kind string, declared []config.Entry, drawn []drawnKey, excuses []omission) {
 	for _, key := range declared {
 		isDrawn := slices.ContainsFunc(drawn, func(k drawnKey) bool { return k.name == key.Name })
-		isExcused := slices.ContainsFunc(excuses, func(e excuse) bool {
+		isExcused := slices.ContainsFunc(excuses, func(e omission) bool {
 			return slices.ContainsFunc(strings.Fields(e.patterns), func(pattern string) bool {
 				matches, _ := path.Match(pattern, key.Name)
 				return matches

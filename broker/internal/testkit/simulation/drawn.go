@@ -44,9 +44,7 @@ type drawnRun struct {
 	alone Survived
 	// watchesOffline says that the operator holds unclean elections.
 	watchesOffline bool
-	// everMayGoBack says that mayGoBack has been set.
-	everMayGoBack bool
-	badClock      *node // the only one whose clock is ever wrong, or nil
+	badClock       *node // the only one whose clock is ever wrong, or nil
 	// repairedAt is when the cluster last became whole. No loss takes a record that is sent later.
 	repairedAt time.Time
 	// scrubbedAt is when all damage has been found.
@@ -59,23 +57,19 @@ type drawnRun struct {
 	expiredLocks map[string]time.Time
 
 	// These are for all goroutines.
-	causes   atomic.Uint32 // see expect
-	damaged  sync.Map      // has the names of the nodes whose files have been damaged
-	trimmed  sync.Map      // has the names of the topics that the operator has ever trimmed
-	filling  atomic.Bool   // the writers fill the disks
-	checking atomic.Bool   // the slow consumers must not pause
+	symptoms []symptom
+	trimmed  sync.Map    // has the names of the topics that the operator has ever trimmed
+	filling  atomic.Bool // the writers fill the disks
+	checking atomic.Bool // the slow consumers must not pause
 	// consumersByID has each *consumer by its client id.
 	consumersByID sync.Map
-	// hasSetAside says that a broker has set a log aside, or a part of one.
-	hasSetAside atomic.Bool
-	setAsideAt  sync.Map // has when each whole log was set aside, by the name that replicaOf gives it
-	keepsMoved  sync.Map // has the names of the nodes that have set aside a replica which was moved away
-	// deletedUnrecorded has the names of the nodes that have deleted segments without room to write the new log start.
-	deletedUnrecorded sync.Map
+	// setAsideAt has when each node has last set records aside, and when each replica was set aside as a whole.
+	setAsideAt      sync.Map
+	loweredSegments sync.Map // has the names of the topics whose segment.bytes the operator has lowered
+	refusals        sync.Map // has the reasons for which a broker has kept refusing a client
+	lossReports     sync.Map // has the reports of lost records that have been judged
 	// haltedAt has when a full disk has last made a node ask for a restart, by its name.
 	haltedAt sync.Map
-	// hasCrashed says that a node may ever have ended without closing its connections.
-	hasCrashed atomic.Bool
 
 	mu   sync.Mutex // held to change these, and by other goroutines to read them
 	live []*drawnTopic
@@ -125,7 +119,7 @@ func (r *drawnRun) playRounds() {
 
 // newDrawnRun returns a run that still lacks its cluster.
 func (w *world) newDrawnRun(d *draw) *drawnRun {
-	r := &drawnRun{draw: d, watermarks: &watermarks{space: w.space, stop: 97}}
+	r := &drawnRun{draw: d, symptoms: symptoms(), watermarks: &watermarks{space: w.space, stop: 97}}
 	for key, value := range w.options.Settings {
 		r.watermarks.note(key, value)
 	}
@@ -244,7 +238,6 @@ func (r *drawnRun) allowLoss(a *allowances, risks risk) {
 	if risks != 0 {
 		r.expect(byLoss)
 		a.addRisks(risks)
-		r.everMayGoBack = true
 		r.mayGoBack.Store(true)
 		r.responses.Forget()
 	}
@@ -253,6 +246,7 @@ func (r *drawnRun) allowLoss(a *allowances, risks risk) {
 func (r *drawnRun) becomeCalm() {
 	r.disturbed, r.losesWrites = false, false
 	r.destroyed, r.outageBesideDestruction = false, false
+	r.healIncidents()
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	if r.calmFrom.IsZero() {
@@ -291,7 +285,7 @@ func (r *drawnRun) awaitRepair() {
 	var enlarged, asked time.Time
 	defer func() { r.repairedAt = time.Now() }()
 	r.await(ErrNotRepaired, "becoming whole", roomWait+replaceAfter+recoveryTime, func() error {
-		full := r.isFull()
+		full := time.Since(enlarged) > measureTime && r.isStillFull()
 		mayLackRoom := r.moved && time.Since(began) > roomWait
 		copyLacksRoom := time.Since(began) > roomWait && r.journal.hasLine("its log cannot be opened", "the copy needs")
 		if r.draw.isTight() && (full || mayLackRoom || copyLacksRoom) && time.Since(enlarged) > measureTime {
@@ -309,7 +303,6 @@ func (r *drawnRun) awaitRepair() {
 		for _, n := range r.nodes {
 			if n.process.failedToStart.Load() || r.awaitsRestart(n) {
 				r.journal.printf("start %s again", n.name())
-				r.expect(byCrash)
 				r.kill(n)
 				r.start(n)
 			}
@@ -356,6 +349,7 @@ func (r *drawnRun) checkRound() {
 		r.auditTopic(t, false)
 		r.awaitDelivered(t, whole)
 	}
+	r.await(ErrUnavailable, "reading the reports of lost records", promisedWait, r.checkLossReports)
 	if r.app != nil {
 		r.checkCoordinator()
 		r.checkWork()
@@ -402,9 +396,11 @@ func (r *drawnRun) awaitNewRecords(since time.Time) {
 
 // auditTopic checks the records of a topic, and that a loss was reported.
 func (r *drawnRun) auditTopic(t *drawnTopic, whole bool) {
-	risks := t.allowed.takeRisks()
+	permitted := t.allowed.takeRisks()
 	hasLost := false
 	for _, h := range t.histories() {
+		h.closeTrims()
+		risks := r.settleLosses(t, h, permitted)
 		r.await(ErrRecords, "reading "+h.name, r.availability.patience(), func() error {
 			lost, err := r.audit(h, whole, risks)
 			if errors.Is(err, ErrUndeleted) || errors.Is(err, ErrReusedOffset) {
@@ -415,12 +411,9 @@ func (r *drawnRun) auditTopic(t *drawnTopic, whole bool) {
 			}
 			hasLost = true
 			r.journal.printf("%s has lost %d acknowledged records, which this seed allows", h.name, lost)
-			subject := fmt.Sprintf("topic=%s partition=%d ", h.topic, h.index)
-			if risks == ofUncleanElection && !r.journal.hasLine("unclean leader election", subject) {
-				r.failf("%w: %s has lost records, and no unclean election was reported", ErrRecords, h.name)
-			}
 			return nil
 		})
+		r.check(h.checkGaps())
 	}
 	if hasLost {
 		r.await(ErrRecords, "reporting the loss", promisedWait, func() error { return r.checkLossReported(t.name) })
@@ -467,5 +460,6 @@ func (r *drawnRun) checkAtTheEnd() {
 	}
 	r.awaitReplicas(recoveryTime)
 	r.awaitStored(everything)
+	r.awaitWork(r.findOwedWork(false), "after the last round")
 	r.awaitErased()
 }

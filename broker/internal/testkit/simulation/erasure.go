@@ -2,9 +2,11 @@ package simulation
 
 import (
 	"bytes"
+	"cmp"
 	"encoding/binary"
 	"errors"
 	"fmt"
+	"io"
 	"path/filepath"
 	"slices"
 	"strings"
@@ -31,17 +33,17 @@ type erasedRecord struct {
 	deleted bool // with its topic, rather than by a trim
 }
 
-// awaitErased searches every disk for the records of deleted topics and for trimmed ones. It needs a whole cluster.
+// awaitErased searches every disk and the store for the records of deleted topics and for trimmed ones. It needs a whole cluster.
 func (r *drawnRun) awaitErased() {
 	erased := r.erasedRecords()
 	for began := time.Now(); len(erased) > 0; {
-		err := r.searchDisks(erased)
+		err := cmp.Or(r.searchDisks(erased), r.searchStore(erased))
 		if err == nil {
 			return
 		}
 		r.journal.printf("the search of the disks goes on: %v", err)
 		if time.Since(began) >= erasureTime {
-			if !r.erasureMayWait() {
+			if !r.journal.excuses(erasureWithoutRoom, r.erasureMayWait()) {
 				r.check(err)
 			}
 			return
@@ -62,7 +64,7 @@ func (r *drawnRun) erasedRecords() map[string]erasedRecord {
 			for _, e := range h.entries {
 				// A retry may have stored the record again above the trim. And after a restart, a replica leaves it to
 				// retention if that would have deleted it too.
-				expired := h.allowed.deletes(e.sent, h.bytes-e.bytesBefore+h.repeatedBytes)
+				expired := h.mayExpire(e)
 				if deleted || (e.trimmed && !e.repeatable && !expired) {
 					erased[fmt.Sprint(h.name, " ", e.number)] = erasedRecord{topic: t, deleted: deleted}
 				}
@@ -86,6 +88,26 @@ func (r *drawnRun) searchDisks(erased map[string]erasedRecord) error {
 	return nil
 }
 
+// searchStore requires that the store has no record of a deleted topic, and no segment whose records are all trimmed.
+// A backup keeps them for longer than a run lasts.
+func (r *drawnRun) searchStore(erased map[string]erasedRecord) error {
+	if r.draw.backup {
+		return nil
+	}
+	isKept := func(name string) bool { return erased[name].topic == nil }
+	for _, key := range r.store.Keys() {
+		object, err := r.store.Get(r.ctx, key, 0, -1)
+		if err != nil {
+			continue // it has just been deleted
+		}
+		content, _ := io.ReadAll(object) // the store has no fault any more
+		if names := namesIn(content); len(names) > 0 && !slices.ContainsFunc(names, isKept) {
+			return fmt.Errorf("%w: the store has record %q in %s", ErrNotErased, names[0], key)
+		}
+	}
+	return nil
+}
+
 // mayStayIn reports whether the manual lists a file among the other copies of the record.
 func (e erasedRecord) mayStayIn(path string) bool {
 	dir := filepath.Base(filepath.Dir(path))
@@ -101,12 +123,10 @@ func (e erasedRecord) mayStayIn(path string) bool {
 	return !e.deleted && (isSetAside || strings.HasSuffix(dir, "-stray"))
 }
 
-// erasureMayWait reports whether health says that erasing waits, for a reason that the run explains.
+// erasureMayWait reports whether health says that erasing waits on a tight disk.
 func (r *drawnRun) erasureMayWait() bool {
 	problems, _ := r.problems() // without them, nothing excuses it
-	return slices.ContainsFunc(problems, func(p problem.Problem) bool {
-		return p.Kind == problem.RetentionStalled && r.explains(p)
-	})
+	return r.draw.isTight() && problems.Has(problem.RetentionStalled)
 }
 
 // namesIn returns the names of the records anywhere in a file, including those in compressed batches.

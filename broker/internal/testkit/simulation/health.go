@@ -4,21 +4,15 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
+	"math"
 	"regexp"
 	"slices"
-	"strings"
 	"time"
 
 	"gregor/internal/problem"
 	"gregor/internal/protocol"
 	"gregor/internal/testkit/readertest"
 )
-
-// waitsForRoom is how a broker says that a job does not fit on a disk.
-const waitsForRoom = "waits for room"
-
-// tooLargeForSegment is how health says that a batch exceeds segment.bytes.
-const tooLargeForSegment = "a batch is larger than a segment"
 
 // locksQuietTime is longer than the locks of any drawn queue.
 const locksQuietTime = 45 * time.Second
@@ -61,20 +55,6 @@ func (r *drawnRun) reopenDrained() {
 	attempt(r, r.runningNode(), req, func(resp *protocol.QuestionResponse) int16 { return resp.ErrorCode })
 }
 
-// checkLossReported requires that health tells of the records that a topic has lost.
-func (r *drawnRun) checkLossReported(topic string) error {
-	problems, err := r.problems()
-	if err != nil {
-		return err
-	}
-	for _, p := range problems {
-		if p.Kind == problem.RecordsLost && p.Subject == problem.Topic(topic) {
-			return nil
-		}
-	}
-	return fmt.Errorf("%s has lost records, and health does not report %s for it", topic, problem.RecordsLost.Name)
-}
-
 // checkHealth requires that every problem of the cluster follows from the draw, or from what has happened in the run.
 func (r *drawnRun) checkHealth() error {
 	problems, err := r.problems()
@@ -86,58 +66,73 @@ func (r *drawnRun) checkHealth() error {
 			err = errors.Join(err, fmt.Errorf("health reports %s: %s", p.Kind.Name, p))
 		}
 	}
+	if err != nil && r.isFull() {
+		r.awaitRepair() // the writers have filled a disk again
+	}
 	return err
 }
 
+// explains reports whether a problem has a cause in this run.
 func (r *drawnRun) explains(p problem.Problem) bool {
-	switch p.Kind {
-	case problem.FewReplicas, problem.NoSpareReplica, problem.DependsOnNode, problem.DependsOnRack:
-		return true // these judge the setup
-	case problem.DiskSpace:
-		return r.draw.isTight()
-	case problem.FutureTimestamp:
-		return cause(r.causes.Load())&byClock != 0
-	case problem.RepairedSegment:
-		return cause(r.causes.Load())&byDamage != 0
-	case problem.RecordsSetAside:
-		return r.everMayGoBack || cause(r.causes.Load())&byDamage != 0
-	case problem.MovedReplicasKept:
-		// The node's warning has needed a cause.
-		if _, hasWarned := r.keepsMoved.Load("node" + p.Subject.Name); hasWarned {
-			return true
-		}
-	case problem.RecordsLost, problem.MissingOffsets:
-		return r.everMayGoBack
-	case problem.RemoteCopyFailing:
-		// This is also how a leader reports that the store has records which its log has lost.
-		if slices.ContainsFunc(r.live, func(t *drawnTopic) bool { return t.allowed.tiered && t.allowed.hasBeenAtRisk() }) {
-			return true
-		}
-	case problem.ClientsRefused:
-		if r.hasTinySegments() && strings.Contains(p.Cause, "a commit or its metadata is too large") {
-			return true
-		}
-	case problem.WritesRefused:
-		// Health reports this for five minutes after the operator has lowered segment.bytes below a batch on its way.
-		// The topic's writers judge each such refusal.
-		isDrawn := slices.ContainsFunc(r.live, func(t *drawnTopic) bool { return p.Subject == problem.Topic(t.name) })
-		if isDrawn && strings.Contains(p.Cause, tooLargeForSegment) {
-			return true
-		}
-	case problem.GroupSlow:
-		if p.Subject == problem.Group(readertest.Group) {
-			return true // it commits made-up offsets, at a pace of its own
-		}
-	case problem.QueueLocksExpire:
-		// Health reports this for ten minutes. It began with a warning, which has needed an outage as its cause.
-		if r.haveLocksStoppedExpiring(p) {
-			return true
-		}
-	case problem.UnreadDeleted, problem.UnreadExpiring, problem.GroupRebalancing:
-		return true // consumers pause, and faults interrupt them
+	hasCause := problemCauses()[p.Kind]
+	return p.Kind.Impact == problem.Note || r.journal.excuses(excuseOfProblem(p.Kind), hasCause != nil && hasCause(r, p))
+}
+
+func excuseOfProblem(kind problem.Kind) excuse { return excuse("problem: " + kind.Name) }
+
+// problemCauses says for each kind of problem when a cluster that is whole may still have it.
+func problemCauses() map[problem.Kind]func(*drawnRun, problem.Problem) bool {
+	judgesTheSetup := func(*drawnRun, problem.Problem) bool { return true }
+	lacksRoom := func(r *drawnRun, _ problem.Problem) bool { return r.draw.isTight() }
+	nodeHasHad := func(causes cause) func(*drawnRun, problem.Problem) bool {
+		return func(r *drawnRun, p problem.Problem) bool { return r.incidents.ever(causes, "node"+p.Subject.Name) }
 	}
-	waits := r.draw.isTight() && strings.Contains(p.String(), waitsForRoom)
-	return p.Kind.Impact == problem.Note || waits || r.watermarks.mayStop(time.Now())
+	followsALoss := func(r *drawnRun, p problem.Problem) bool {
+		return nodeHasHad(byDamage)(r, p) || slices.ContainsFunc(slices.Concat(r.live, r.deleted), (*drawnTopic).hasHadSetback)
+	}
+	return map[problem.Kind]func(*drawnRun, problem.Problem) bool{
+		problem.FewReplicas: judgesTheSetup, problem.NoSpareReplica: judgesTheSetup,
+		problem.DependsOnNode: judgesTheSetup, problem.DependsOnRack: judgesTheSetup,
+		// awaitWork judges whether the work would fit.
+		problem.DiskSpace: lacksRoom, problem.CompactionStalled: lacksRoom, problem.RetentionStalled: lacksRoom,
+		problem.JobStalled:      lacksRoom,
+		problem.RepairedSegment: nodeHasHad(byDamage), problem.MovedReplicasKept: nodeHasHad(byCrash),
+		problem.RecordsSetAside: followsALoss, problem.MissingOffsets: followsALoss,
+		problem.UnreadDeleted: (*drawnRun).mayLoseUnread, problem.UnreadExpiring: (*drawnRun).mayLoseUnread,
+		// Health reports this for ten minutes. It began with a warning, which has needed an outage as its cause.
+		problem.QueueLocksExpire: (*drawnRun).haveLocksStoppedExpiring,
+		problem.FutureTimestamp:  func(r *drawnRun, _ problem.Problem) bool { return r.incidents.ever(byClock, "") },
+		problem.RecordsLost: func(r *drawnRun, p problem.Problem) bool {
+			return slices.ContainsFunc(r.live, func(t *drawnTopic) bool {
+				return p.Subject == problem.Topic(t.name) && t.hasHadSetback()
+			})
+		},
+		// This is also how a leader reports that the store has records which its log has lost.
+		problem.RemoteCopyFailing: func(r *drawnRun, _ problem.Problem) bool {
+			return slices.ContainsFunc(r.live, func(t *drawnTopic) bool { return t.allowed.tiered && t.hasHadSetback() })
+		},
+		// Health reports these two for five minutes. The warnings and the writers judge each refusal.
+		problem.ClientsRefused: func(r *drawnRun, _ problem.Problem) bool {
+			_, hasRefused := r.refusals.Load("commit_too_large")
+			return hasRefused && r.hasTinySegments()
+		},
+		problem.WritesRefused: func(r *drawnRun, p problem.Problem) bool { return r.hasLoweredSegments(p.Subject.Name) },
+		// The group of the readers commits made-up offsets, at a pace of its own.
+		problem.GroupSlow: func(_ *drawnRun, p problem.Problem) bool { return p.Subject == problem.Group(readertest.Group) },
+		problem.GroupRebalancing: func(r *drawnRun, _ problem.Problem) bool {
+			return r.incidents.present("")&byOutage != 0 || len(r.draw.actions) > 0
+		},
+	}
+}
+
+// mayLoseUnread reports whether the topic of a group can delete records.
+func (r *drawnRun) mayLoseUnread(p problem.Problem) bool {
+	c, isDrawn := r.consumersByID.Load(p.Subject.Name)
+	if !isDrawn {
+		return true // the topics of the readers and of the application have a short retention
+	}
+	return c.(*consumer).topic.allowed.deletes(time.Now().Add(-time.Hour), math.MaxInt32) ||
+		r.wasTrimmed(c.(*consumer).topic.name)
 }
 
 // haveLocksStoppedExpiring reports whether a problem has had the same count of expired locks for longer than any lock.

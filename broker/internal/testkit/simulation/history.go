@@ -48,6 +48,9 @@ type history struct {
 	sentBatches map[uint32]bool
 	// start and end are those of the log at the last audit.
 	start, end int64
+	// openTrims has the offsets of the trims of this round that have not been acknowledged.
+	openTrims []int64
+	setbacks  setbacks
 }
 
 // entry is a record that was sent.
@@ -174,6 +177,7 @@ func (h *history) requestTrim(percent int64) int64 {
 	start := min(max(h.start, h.trimRequested), end)
 	offset := start + (end-start)*percent/100
 	h.trimRequested = max(h.trimRequested, offset)
+	h.openTrims = append(h.openTrims, offset)
 	return offset
 }
 
@@ -186,11 +190,24 @@ func (h *history) confirmTrim(offset int64, requested time.Time) {
 			e.trimmed = true
 		}
 	}
+	h.openTrims = slices.DeleteFunc(h.openTrims, func(open int64) bool { return open <= offset })
+}
+
+// closeTrims is called when the consumers have reached the end of a whole cluster, where no log start goes back.
+func (h *history) closeTrims() {
+	h.mu.Lock()
+	defer h.mu.Unlock()
+	h.openTrims = nil
 }
 
 // mayBeDeleted reports whether the log start may have passed a record. h.mu must be held.
 func (h *history) mayBeDeleted(e *entry) bool {
-	return e.offset < h.trimRequested || h.allowed.deletes(e.sent, h.bytes-e.bytesBefore+h.repeatedBytes)
+	return e.offset < h.trimRequested || h.mayExpire(e)
+}
+
+// mayExpire reports whether retention or a full disk may have deleted a record. h.mu must be held.
+func (h *history) mayExpire(e *entry) bool {
+	return h.allowed.deletes(e.sent, h.bytes-e.bytesBefore+h.repeatedBytes)
 }
 
 // mayBeCompacted reports whether compaction may have removed a record. h.mu must be held.

@@ -17,6 +17,8 @@ import (
 type journal struct {
 	began time.Time
 	file  io.Writer // gets a copy, or is nil
+	// excused has each excuse that has been used.
+	excused sync.Map
 
 	mu     sync.Mutex
 	text   bytes.Buffer
@@ -44,15 +46,13 @@ func (j *journal) watchWarnings(onWarning func(line string)) {
 }
 
 // hasLine reports whether a line has both texts.
-func (j *journal) hasLine(first, second string) bool { return j.countLines(first, second) > 0 }
-
-func (j *journal) countLines(first, second string) (n int) {
+func (j *journal) hasLine(first, second string) bool {
 	for line := range strings.Lines(j.String()) {
 		if strings.Contains(line, first) && strings.Contains(line, second) {
-			n++
+			return true
 		}
 	}
-	return n
+	return false
 }
 
 func (j *journal) add(line []byte) (int, error) {

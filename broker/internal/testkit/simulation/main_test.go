@@ -143,7 +143,7 @@ func runCampaign() (none campaign.Summary, err error) {
 	defer stop()
 	summary := campaign.Run(ctx, campaign.Config{
 		First: *firstSeed, Count: *seedCount, Duration: *duration, Workers: *workers, Logs: logs,
-		Process: process, Repeat: repeatCommand, Out: os.Stdout,
+		Process: process, Repeat: repeatCommand, Excuses: allExcuses(), Out: os.Stdout,
 	})
 	if measured {
 		fmt.Print(&coverage)

@@ -48,6 +48,7 @@ type node struct {
 	clockOffset atomic.Int64
 	// boots counts its power cuts.
 	boots int
+	down  *downtime // nil while it runs
 	// lost says that it never starts again.
 	lost bool
 	// random decides what its crashes leave, so that another goroutine than the run's can crash it.
@@ -69,7 +70,12 @@ type process struct {
 	failedToStart atomic.Bool
 	// metadata is the file of a single broker that has started. It is on the real disk.
 	metadata atomic.Pointer[meta.Local]
+	// boots is that of its node when it started.
+	boots int
+	// stoppedCleanly and hasSyncedAll say how a stop has ended.
+	stoppedCleanly, hasSyncedAll bool
 	// These are set during the start.
+	tree    meta.Tree
 	kill    testhook.Kill
 	checks  *health.Checks
 	backups *backup.Service
@@ -140,7 +146,7 @@ func (r *run) settings(n *node) map[string]string {
 		"log.dirs":                     strings.Join(n.logDirs, ","),
 		"listeners":                    fmt.Sprint("PLAINTEXT://:", port),
 		"advertised.listeners":         "PLAINTEXT://" + n.address(),
-		"log.roll.ms":                  "60000",
+		"log.roll.ms":                  fmt.Sprint(rollTime.Milliseconds()),
 		"gregor.scrub.interval.ms":     fmt.Sprint(scrubInterval.Milliseconds()),
 		"gregor.auto.replace.after.ms": fmt.Sprint(replaceAfter.Milliseconds()),
 	}
@@ -165,7 +171,8 @@ func (r *run) settings(n *node) map[string]string {
 
 // start starts a broker on a node that is down, and does not wait for it.
 func (r *run) start(n *node) {
-	p := &process{startEnded: make(chan struct{})}
+	r.noteStart(n)
+	p := &process{startEnded: make(chan struct{}), boots: n.boots}
 	d, boot := n.disk, fmt.Sprint("boot ", n.boots)
 	hook := func(pointer any) {
 		p.visit(pointer)
@@ -226,6 +233,7 @@ func (p *process) visit(pointer any) {
 	case **replica.Manager:
 		p.catalog = (*part).Catalog()
 	case *meta.Tree:
+		p.tree = *part
 		if file, isEmbedded := (*part).(*meta.Local); isEmbedded {
 			p.metadata.Store(file)
 		}
@@ -258,6 +266,7 @@ func (r *run) cutPower(nodes ...*node) {
 func (r *run) crash(nodes []*node, disconnect func(*simnet.Host), policy crashfs.Policy) {
 	nodes = slices.DeleteFunc(slices.Clone(nodes), func(n *node) bool { return n.process == nil })
 	for _, n := range nodes {
+		r.noteEnd(n)
 		disconnect(n.process.host)
 		n.disk.raft.gone.Store(true)
 		n.process.end()

@@ -160,7 +160,11 @@ func (r *drawnRun) changePolicy(t *drawnTopic) {
 }
 
 func (r *drawnRun) set(t *drawnTopic, key, value string) {
+	largest := t.allowed.largestValues()
 	t.allowed.note(key, value)
+	if t.allowed.largestValues() < largest {
+		r.loweredSegments.Store(t.name, true)
+	}
 	r.journal.printf("set %s=%s on %s", key, value, t.name)
 	if r.disturbed {
 		r.disturb(r.losesWrites) // the setting may add a risk to the faults of this round
@@ -339,6 +343,7 @@ func (r *drawnRun) electForOffline() {
 		if d := describe(m, h.partition); d.Leader < 0 && len(d.Replicas) > 1 {
 			r.journal.printf("request an unclean election for %s", h.name)
 			r.allowLoss(h.allowed, ofUncleanElection)
+			h.requestElection()
 			r.elect(h, uncleanLeader)
 		}
 	}

@@ -90,7 +90,7 @@ func diskFaults() []fault {
 		{name: "degraded-disk", begin: slowing(onDisk((*disk).degrade)), causes: byStall, lasts: instant},
 		{name: "stalling-disk", begin: slowing(onDisk((*disk).stallNowAndThen)), causes: byStall, lasts: instant},
 		{
-			name: "full-disk", begin: onBothDisks((*disk).fill, (*disk).fillRaft),
+			name: "full-disk", begin: (*drawnRun).beginFullDisk,
 			losesWrites: true, reported: true, causes: byFullDisk,
 		},
 		{
@@ -190,10 +190,6 @@ func (r *drawnRun) beginFault(s step) {
 	if victim == nil || (f.destroys && !r.mayDestroy(victim)) {
 		return
 	}
-	r.expect(byOutage | f.causes)
-	if f.causes&byDamage != 0 {
-		r.damaged.Store(victim.name(), true)
-	}
 	if f.causes&byStall != 0 && !f.keepsUp && !r.isAlone() {
 		r.responses.Stall(victim.id)
 	}
@@ -205,7 +201,7 @@ func (r *drawnRun) beginFault(s step) {
 	}
 	r.rushWriters()
 	r.journal.printf("%s of %s begins, for %v", f.name, victim.name(), s.hold.Round(time.Millisecond))
-	end := f.begin(r, victim)
+	end := r.inject(f, victim)
 	if s.relieves {
 		for _, earlier := range r.active {
 			r.endFault(earlier)
@@ -345,13 +341,10 @@ func (r *drawnRun) beginRestart(n *node) func() {
 func (r *drawnRun) stopOrKill(n *node) {
 	defer r.kill(n)
 	if !n.process.serving.Load() {
-		r.expect(byCrash)
 		return
 	}
 	err := r.stop(n)
-	if err != nil {
-		r.expect(byCrash)
-	}
+	r.noteStop(n, err)
 	if r.isAlone() || (r.stepsInRound == 1 && !r.watermarks.mayStop(time.Now())) {
 		r.checkCleanStop(n, err)
 	}
@@ -413,6 +406,20 @@ func (r *drawnRun) beginPowerCutInJob(n *node) func() {
 			r.cutPower(n)
 			r.start(n)
 		}
+	}
+}
+
+// beginFullDisk may end with a stop of the node, during which the operator makes room.
+func (r *drawnRun) beginFullDisk(n *node) func() {
+	d, stops := n.disk, r.random.IntN(3) == 0 && !r.draw.standard
+	repair := onBothDisks((*disk).fill, (*disk).fillRaft)(r, n)
+	return func() {
+		if stops && n.process != nil && n.disk == d {
+			r.journal.printf("stop %s to make room", n.name())
+			r.stopOrKill(n)
+			r.start(n)
+		}
+		repair()
 	}
 }
 

@@ -114,6 +114,7 @@ type world struct {
 	// mayGoBack is set while a log may lose its end at any moment, so that no response is held to earlier ones.
 	mayGoBack atomic.Bool
 	members   sync.Map // a member for each IP address
+	incidents incidents
 }
 
 // run is the life of one cluster.

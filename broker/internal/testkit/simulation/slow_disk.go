@@ -30,6 +30,7 @@ func slowing(begin func(*drawnRun, *node) func()) func(*drawnRun, *node) func() 
 			n = r.node(describe(r.layout, r.histories()[0].partition).Leader)
 		}
 		r.journal.printf("slow down the disk of %s", n.name())
+		r.expectOn(n, byStall)
 		end := begin(r, n)
 		r.awaitSidelined(n)
 		return end
@@ -67,6 +68,7 @@ func (r *drawnRun) beginHungDisks(*node) func() {
 	for _, n := range r.nodes {
 		if n.process != nil {
 			r.responses.Stall(n.id)
+			r.expectOn(n, byStall)
 			n.disk.hang(isChange)
 			disks = append(disks, n.disk)
 		}

@@ -1,245 +1,255 @@
 package simulation
 
 import (
+	"cmp"
 	"errors"
+	"fmt"
 	"slices"
+	"strconv"
 	"strings"
+	"syscall"
 	"time"
 
 	"gregor/broker/internal/integrity/setaside"
+	"gregor/internal/config/systemtopic"
 )
 
 // ErrUnexplainedWarning is the violation of a broker that logs a warning or an error which no fault explains.
 var ErrUnexplainedWarning = errors.New("a warning without a cause")
 
-// cause is a set of reasons for a warning.
-type cause uint16
+// warning has the fields of a line of the log. Its kind is the beginning of its message.
+type warning map[string]string
 
-const (
-	// byDraw is always present: the settings, workloads and actions that a seed has chosen.
-	byDraw cause = 1 << iota
-	// byOutage is a node that cannot be reached or cannot work, for whatever reason.
-	byOutage
-	byCrash
-	byStall
-	byDiskError
-	byFullDisk
-	// byDamage stays for the rest of a run, because some files are used only much later.
-	byDamage
-	byLink
-	byStore
-	byDNS
-	byClock
-	// byLoss is a loss of records that the seed allows.
-	byLoss
-	// byTinySegments is a __consumer_offsets whose segments cannot hold the commit of many partitions.
-	byTinySegments
-)
-
-// These are parts of the lines with which a broker sets records aside, separated by semicolons.
-const (
-	// replicaSetAside takes the whole log of a replica out of use.
-	replicaSetAside = `and is set aside; replica is set aside`
-	// anySetAside also has the lines after which the replica's log stays.
-	anySetAside = replicaSetAside + `; log is set aside; same name is set aside; copy of a partition is set aside`
-)
-
-// symptoms has parts of the lines that each cause explains, separated by semicolons. A warning that is new to the
-// simulation fails a seed. If the seed's faults do explain it, add it here.
-func symptoms() map[cause]string {
-	// A broker removes a manifest that it cannot write. Its next start then has no proof of the log starts.
-	const withoutManifest = `the manifest is not used; a log start that has no checksum; the checkpointed log start is above;
-		to confirm the log start;`
-	// The application checks again and again that its user is denied these two topics.
-	const forbiddenOnPurpose = `reason=not_authorized request="Metadata request" topic=app.forbidden;
-		reason=not_authorized request="Metadata request" topic=dlq.app.jobs;`
-	return map[cause]string{
-		byDraw: forbiddenOnPurpose + `dangerous setting; check this setting; listener without authentication; nobody can log in;
-			acks=all waits for one replica only; had finished them; more groups had not finished;
-			may have dropped unfinished records; reason=larger_than_segment; delayed records may go to other partitions`,
-		byOutage: `does not respond to heartbeats; broker is down; broker failed with partitions; cannot reach;
-			did not answer; broker refused a change; broker refuses what; broker cannot do what; does not say where its logs;
-			ending the session; session has ended; is cut off; closes the connections of clients; connection ended;
-			metadata cannot be changed; cannot be followed; cannot join the cluster yet; cannot change the voters;
-			cannot compare the logs; cannot be compared; cannot be shared; handing over the quorum; msg="raft:;
-			the controller is replaced; a later controller; is not carried out; controlled shutdown; leaders move although;
-			control request is rejected;
-			cannot be moved on; removed from the ISR; ISR cannot be changed; in-sync replicas are not changed;
-			eligible leader replicas cannot; cannot fetch from the leader; cannot replicate the partition;
-			cannot follow its leader; msg="partition is offline"; a broker is gone; that is gone cannot be rebuilt;
-			automatic moves are held up; do not return to their preferred; no coordinator; clients will wait;
-			clients will try again; could not be stored; cannot be stored; could not be changed; was not reached;
-			markers cannot be written; producer id; cannot be delivered; dead letters cannot; cannot be pruned;
-			locks of a share group keep expiring; cannot be read, so retention; queues cannot be checked;
-			transactions cannot be checked; groups do not expire; deleted topic; could not be made; did not make a topic;
-			internal topic; has stored no backup; the backup may lack; controller does not make it;
-			segments cannot be copied; cannot be deleted from the store; complete in the store; schema registry cannot;
-			the stop was not clean; stopping without waiting; cannot store records; cannot use its replicas;
-			that the controller does not know; clients cannot be told; lacks CPU;
-			the cluster's quorum; the quorum's leader; cannot be noted in the log directories;
-			quorum's log; NOT_LEADER; context deadline exceeded; connection refused; i/o timeout; no connection;
-			NOT_ENOUGH_REPLICAS; tiered storage cannot work; the reports of lost records cannot be read;
-			has not provided the state of the share partition; in the remote store: __remote_log_metadata;
-			until their logs have skipped; configuration cannot be read; notification of changed in-sync replicas cannot;
-			notification of a lost log directory cannot; notification of a changed configuration cannot`,
-		byCrash: `cutting a torn tail; rebuilding the indexes; rebuilding the transaction index; is written anew;
-			snapshot is not usable; leader epoch checkpoint is not; index without its log file; renamed segment is ignored;
-			do not continue the log; key index is damaged or missing; interrupted compaction; in two log directories;
-			copy of a partition is; not as a clean stop leaves it; a part of the last backup;
-			all segments lie below the log start; recent batches cannot be read; are in no log directory;
-			records before it are missing, after a power cut`,
-		byStall: `a disk does not respond; slow disk`,
-		byDiskError: withoutManifest + `input/output error; after a storage failure; partition is offline;
-			log directory is offline; sync failed; which is offline; topic id cannot be`,
-		byFullDisk: withoutManifest + `no space left; disk is full; disk's reserve; the disk is above; until it has room;
-			waits for room; disk takes no chunks; partition is not moved; could not be moved to another log directory;
-			after a storage failure; partition is offline; which is offline;
-			topic id cannot be; are in no log directory`,
-		byDamage:       `damaged; lack committed records; replaces the member; another data directory;` + anySetAside,
-		byTinySegments: `bytes, segment.bytes is 1024; reason=commit_too_large`,
-		byLink:         `check the MTU`,
-		byStore:        `remote store; the store; bucket; backup; remote segment`,
-		byDNS:          `DNS does not resolve`,
-		byClock:        `clocks differ; timestamp in the future`,
-		byLoss: anySetAside + `; unclean; may have lost its marker; will skip the next records;
-			committed records; records before it are missing; skips offsets;
-			has all the records that this one had; log lacks records; the missing records;
-			bucket; the store has; backup; copy of truncated records`,
+func parseWarning(line string) warning {
+	w := warning{}
+	token := func(separator string) (text string) {
+		if quoted, err := strconv.QuotedPrefix(line); err == nil && quoted[0] == '"' {
+			text, _ = strconv.Unquote(quoted) // QuotedPrefix has checked it
+			line = strings.TrimPrefix(line[len(quoted):], separator)
+			return text
+		}
+		text, line, _ = strings.Cut(line, separator)
+		return text
 	}
+	for line = strings.TrimSpace(line); line != ""; {
+		key := token("=")
+		w[key] = token(" ")
+	}
+	return w
 }
 
-// expect notes the causes of a fault that begins. Those of earlier faults end once the cluster has been calm.
-func (r *drawnRun) expect(causes cause) {
-	if r.isCalm() {
-		r.causes.And(uint32(byDamage))
-	}
-	r.causes.Or(uint32(causes))
-	if causes&(byCrash|byDamage) != 0 {
-		r.hasCrashed.Store(true)
-	}
+// is reports whether a warning has one of some kinds. In a kind, N stands for a number.
+func (w warning) is(kinds ...string) bool {
+	return slices.ContainsFunc(kinds, func(kind string) bool {
+		message := w["msg"]
+		for {
+			before, after, hasNumber := strings.Cut(kind, " N ")
+			rest, matches := strings.CutPrefix(message, before)
+			if !matches || !hasNumber {
+				return matches
+			}
+			message, kind = strings.TrimLeft(rest, " 0123456789"), after
+		}
+	})
 }
 
-// presentCauses returns what can explain a warning now.
-func (r *drawnRun) presentCauses() cause {
-	causes := byDraw | cause(r.causes.Load())
-	if r.isCalm() {
-		causes &= byDraw | byDamage
+// failsWith reports whether the error of a warning wraps one with that text. Some call that field "reason".
+func (w warning) failsWith(text string) bool { return strings.Contains(cmp.Or(w["error"], w["reason"]), text) }
+
+// partition returns a name such as "a-0", which some warnings have in two fields.
+func (w warning) partition() string {
+	if w["topic"] == "" {
+		return w["partition"]
 	}
-	if r.hasTinySegments() {
-		causes |= byTinySegments
-	}
+	return w["topic"] + "-" + w["partition"]
+}
+
+func (w warning) replica() string { return w["on"] + " " + w.partition() }
+
+// causesOn returns what can explain a warning of a node now, or of any node for "".
+func (r *drawnRun) causesOn(node string) cause {
+	causes := byDraw | r.incidents.present(node)
 	// A replica that catches up can fill a disk before its broker has removed what is waiting. The writers judge
 	// whether that may stop them.
 	hasOverflowed := time.Since(time.Unix(0, r.space.overflowedAt.Load())) < measureTime
 	if hasOverflowed || r.watermarks.mayStop(time.Now().Add(-promisedWait)) {
 		causes |= byFullDisk | byOutage
 	}
+	// Some files are only read by a start, however long after their damage.
+	hasFault := r.incidents.find(func(i *incident) bool { return i.node == node && i.isPresent() }) != nil
+	if hasFault && r.incidents.ever(byDamage, node) {
+		causes |= byDamage
+	}
 	return causes
+}
+
+// checkWarning is called with each warning and error that a broker logs.
+func (r *drawnRun) checkWarning(line string) {
+	w := parseWarning(line)
+	r.actOn(w)
+	if w.is("unclean leader election") && !r.check(r.checkElection(w, w.is("unclean leader election;"))) {
+		return
+	}
+	if !r.isSymptom(w) && !r.isExcused(w) {
+		r.failf("%w: %s", ErrUnexplainedWarning, strings.TrimSpace(line))
+	}
+}
+
+// actOn remembers a warning, or has the operator do what it asks for.
+func (r *drawnRun) actOn(w warning) {
+	switch {
+	case w.is("replica is set aside", "log may be newer than the metadata and is set aside"):
+		r.setAsideAt.Store(w.replica(), time.Now())
+		r.setAsideAt.Store(w["on"], time.Now())
+	case w.is("part of a log is set aside", "cannot copy records, so their whole log is set aside",
+		"directory of an earlier topic of the same name is set aside", "copy of a partition is set aside",
+		"directory has the name of a deleted topic", "removing a segment from the log", "segments below a log start"):
+		r.setAsideAt.Store(w["on"], time.Now())
+	case w.is("this node serves nothing") && w.failsWith("free some disk space, and restart the node"):
+		r.haltedAt.Store(w["on"], time.Now())
+	case w.is(refusedClient):
+		r.refusals.Store(w["reason"], true)
+	case w.is("segment is damaged", "replica is damaged"):
+		// Only a drawn topic can have a minimum as high as its replicas.
+		topic, _, _ := strings.Cut(w.partition(), "-")
+		if r.drawnReplicas[topic] > 0 && strings.Contains(w["msg"]+w["error"], "the partition has too few replicas for that") {
+			go r.lowerMinISR(topic)
+		}
+	}
+}
+
+// isSymptom reports whether the table of symptoms explains a warning.
+func (r *drawnRun) isSymptom(w warning) bool {
+	here, anywhere := r.causesOn(w["on"]), r.causesOn("")
+	if h := r.historyOf(w.partition()); h != nil && !h.allowed.hasBeenAtRisk() {
+		here &^= byLoss
+	}
+	if w.is("segment is damaged", "replica is damaged", "topic id is damaged") {
+		return false // whatever its error is, only damage explains it
+	}
+	for _, s := range r.symptoms {
+		// An error can have come from another node.
+		hasError := s.failure != "" && s.causes&anywhere != 0 && w.failsWith(s.failure)
+		if hasError || (s.kind != "" && s.causes&here != 0 && w.is(s.kind)) {
+			return r.journal.excuses(s.excuse(), true)
+		}
+	}
+	return false
+}
+
+// isExcused reports whether a warning has a reason that depends on its fields.
+func (r *drawnRun) isExcused(w warning) bool {
+	excuses, node := r.journal.excuses, w["on"]
+	causes := r.causesOn(node)
+	if excuses(damagedNode, causes&byDamage != 0) {
+		return true // any of its files may be wrong in any way, and each has warnings of its own
+	}
+	switch {
+	case w.is(refusedClient):
+		return r.mayRefuse(w)
+	case w.is("replica is damaged", "replica is set aside and copied") && w.failsWith("but another replica at"):
+		return excuses(unrecordedDeletion, r.mayLackLogStart(node, w.partition()))
+	case w.is("directory is left alone: its log was set aside", "a compressed, copied or renamed segment is ignored"):
+		_, hasSetAside := r.setAsideAt.Load(node) // which has needed a cause
+		return excuses(stillSetAside, hasSetAside)
+	case w.is("the commit log has the newest records of a partition that is not in the directory"):
+		// A start saves them unless a new log of that name has voided them.
+		return excuses(unreplayedRecords, r.isFirstStartWithout(w))
+	case w.is("log may be newer than the metadata") && w["reason"] == setaside.Moved:
+		// The crash has kept an election from the ledger, so the node cannot tell the move from restored metadata.
+		return excuses(movedAfterCrash, causes&byCrash != 0)
+	case w.is("waiting records were deleted"):
+		return excuses(trimmedWaiting, r.wasTrimmed(w["topic"])) || excuses(earlyDeletion, r.watermarks.mayDelete(time.Now()))
+	case w.is("the disk is above " + deletePercent):
+		return excuses(earlyDeletion, r.watermarks.mayDelete(time.Now()))
+	case w.is("a share group reads a compacted topic"):
+		h := r.historyOf(w["topic"] + "-0")
+		return excuses(compactedQueue, h == nil || h.allowed.compacted) // without a history, it has just been deleted
+	case w.is("partition is not moved") && w.failsWith("no such partition"):
+		return excuses(movedReplicaGone, true)
+	case w.is("objects in the remote store cannot be checked") && w.failsWith(systemtopic.RemoteMetadata):
+		return excuses(remoteMetadataAway, causes&byOutage != 0)
+	case w.failsWith("it waits for room"):
+		return excuses(jobWithoutRoom, r.draw.isTight())
+	case w.failsWith(syscall.ECONNRESET.Error()):
+		// A machine that loses its power closes no connection. An idle one fails when it is next used.
+		return excuses(idleConnection, r.incidents.ever(byCrash, ""))
+	case w.failsWith("bytes, segment.bytes is 1024"):
+		return excuses(tinyOffsetSegments, r.hasTinySegments())
+	}
+	return false
+}
+
+// refusedClient is the kind of warning whose field "reason" says why a client is refused.
+const refusedClient = "client keeps being refused"
+
+func (r *drawnRun) mayRefuse(w warning) bool {
+	excuses := r.journal.excuses
+	switch w["reason"] {
+	case "not_authorized":
+		// The application checks again and again that its user is denied these two topics.
+		return w["request"] == "Metadata request" && (w["topic"] == "app.forbidden" || w["topic"] == "dlq.app.jobs")
+	case "larger_than_segment":
+		return excuses(loweredSegments, r.hasLoweredSegments(w["topic"]))
+	case "commit_too_large":
+		return excuses(tinyOffsetSegments, r.hasTinySegments())
+	case "offset_out_of_range":
+		c, isConsumer := r.consumersByID.Load(w["client"])
+		return excuses(overtakenConsumer, isConsumer && c.(*consumer).mayBeOvertaken())
+	case "no_internal_topic", "too_few_brokers", "replication_factor":
+		return r.causesOn("")&byOutage != 0
+	}
+	return false
 }
 
 func (r *drawnRun) hasTinySegments() bool {
 	return r.draw.settings["offsets.topic.segment.bytes"] == "1024"
 }
 
-// attribute returns a value without spaces from a line of the log.
-func attribute(line, key string) string {
-	_, after, _ := strings.Cut(line, " "+key+"=")
-	value, _, _ := strings.Cut(strings.TrimSpace(after), " ")
-	return value
+// hasLoweredSegments reports whether the operator has ever lowered segment.bytes of a topic with that name.
+func (r *drawnRun) hasLoweredSegments(topic string) bool {
+	_, has := r.loweredSegments.Load(topic)
+	return has
 }
 
-// replicaOf names the node and the partition of a line of the log.
-func replicaOf(line string) string { return attribute(line, "on") + " " + attribute(line, "partition") }
+// hasStartedSince reports whether a node has completed a start that began after a time.
+func (r *drawnRun) hasStartedSince(node string, t time.Time) bool {
+	startedAt, hasStarted := r.startedAt.Load(node)
+	return hasStarted && startedAt.(time.Time).After(t)
+}
 
-// isFirstStartWithout reports whether the replica of a line was set aside, and its node has completed no start that
-// began after that.
-func (r *drawnRun) isFirstStartWithout(line string) bool {
-	setAsideAt, wasSetAside := r.setAsideAt.Load(replicaOf(line))
-	if !wasSetAside {
-		return false
-	}
-	startedAt, hasStarted := r.startedAt.Load(attribute(line, "on"))
-	return !hasStarted || !startedAt.(time.Time).After(setAsideAt.(time.Time))
+// isFirstStartWithout reports whether the replica of a warning was set aside, and its node has not started since.
+func (r *drawnRun) isFirstStartWithout(w warning) bool {
+	setAsideAt, wasSetAside := r.setAsideAt.Load(w.replica())
+	return wasSetAside && !r.hasStartedSince(w["on"], setAsideAt.(time.Time))
 }
 
 // awaitsRestart reports whether a node has halted on a full disk, and has not started since. It does so if raft has
 // removed entries from its log and cannot store their replacements.
 func (r *drawnRun) awaitsRestart(n *node) bool {
 	haltedAt, hasHalted := r.haltedAt.LoadAndDelete(n.name())
-	if !hasHalted {
-		return false
-	}
-	startedAt, hasStarted := r.startedAt.Load(n.name())
-	return !hasStarted || !startedAt.(time.Time).After(haltedAt.(time.Time))
+	return hasHalted && !r.hasStartedSince(n.name(), haltedAt.(time.Time))
 }
 
-// followsUnrecordedDeletion reports whether a line is about a replica whose node has deleted segments on a full disk
-// and has ended before it could write the new log start. Nothing then distinguishes that deletion from removed files,
-// so the replica is treated as damaged once another one shows older records.
-func (r *drawnRun) followsUnrecordedDeletion(line string) bool {
-	node := attribute(line, "on")
-	if strings.Contains(line, "old segments are deleted before the log start offsets are written") {
-		r.deletedUnrecorded.Store(node, true)
-	}
-	_, hasDeleted := r.deletedUnrecorded.Load(node)
-	return hasDeleted && strings.Contains(line, "but another replica at")
+// mayLackLogStart reports whether a node may have deleted segments of a partition on a full disk, and has ended before
+// it could write the new log start. Nothing then distinguishes that deletion from removed files.
+func (r *drawnRun) mayLackLogStart(node, partition string) bool {
+	hasEnded := r.incidents.find(func(i *incident) bool {
+		return i.node == node && !i.injected && i.isPresent() && slices.Contains(i.replicas, partition)
+	}) != nil
+	h := r.historyOf(partition)
+	return hasEnded && r.causesOn(node)&byFullDisk != 0 && (h == nil || h.mayHaveMovedStart())
 }
 
-// checkWarning is called with each warning and error that a broker logs.
-func (r *drawnRun) checkWarning(line string) {
-	mentions := func(texts ...string) bool {
-		return slices.ContainsFunc(texts, func(text string) bool { return strings.Contains(line, strings.TrimSpace(text)) })
+// symptom is a kind of warning that some causes explain, or an error that they explain in a warning of any kind.
+type symptom struct {
+	causes        cause
+	kind, failure string
+}
+
+func (s symptom) excuse() excuse {
+	if s.failure != "" {
+		return excuse(fmt.Sprint("error: ", s.failure))
 	}
-	if mentions("the partition has too few replicas for that") && !mentions("cannot be read") {
-		// Only a drawn topic can have a minimum as high as its replicas.
-		if topic, _, _ := strings.Cut(attribute(line, "partition"), "-"); r.drawnReplicas[topic] > 0 {
-			go r.lowerMinISR(topic)
-		}
-	}
-	if mentions(strings.Split(anySetAside, ";")...) {
-		r.hasSetAside.Store(true)
-	}
-	if mentions(strings.Split(replicaSetAside, ";")...) {
-		r.setAsideAt.Store(replicaOf(line), time.Now())
-	}
-	if mentions("this node serves nothing") && mentions("free some disk space, and restart the node") {
-		r.haltedAt.Store(attribute(line, "on"), time.Now())
-	}
-	if mentions(setaside.Moved) {
-		r.keepsMoved.Store(attribute(line, "on"), true)
-	}
-	present := r.presentCauses()
-	if r.followsUnrecordedDeletion(line) {
-		present |= byDamage
-	}
-	if mentions("segment is damaged", "replica is damaged", "topic id is damaged") {
-		present &= byDamage // whatever else the line says, such as the error of a read
-	}
-	for c, texts := range symptoms() {
-		if c&present != 0 && mentions(strings.Split(texts, ";")...) {
-			return
-		}
-	}
-	_, hasDamage := r.damaged.Load(attribute(line, "on"))
-	switch {
-	case hasDamage:
-		// Any of its files may be wrong in any way, and each has warnings of its own.
-	case mentions("its log was set aside") && r.hasSetAside.Load():
-		// Each later start repeats this. The first warning has needed a cause.
-	case mentions("the commit log has the newest records of a partition") && r.isFirstStartWithout(line):
-		// The log that was set aside may lack them. A start saves them unless a new log of that name has voided them.
-	case mentions(setaside.Moved) && present&byCrash != 0:
-		// The crash has kept an election from the ledger, so the node cannot tell the move from restored metadata.
-	case mentions("connection reset by peer") && r.hasCrashed.Load():
-		// A machine that loses its power closes no connection. An idle one fails when it is next used.
-	case mentions("waiting records were deleted") && r.wasTrimmed(attribute(line, "topic")):
-	case mentions("reason=offset_out_of_range") && r.mayMissLogStart(attribute(line, "client")):
-	case mentions(deletePercent) && r.watermarks.mayDelete(time.Now()):
-	case mentions(waitsForRoom) && r.draw.isTight():
-	case mentions("a share group reads a compacted topic") && r.draw.has(compaction):
-	case mentions("partition is not moved") && mentions("no such partition"):
-		// The operator has asked to move a replica between disks that has left its node, or leaves it meanwhile.
-	default:
-		r.failf("%w: %s", ErrUnexplainedWarning, strings.TrimSpace(line))
-	}
+	return excuse(fmt.Sprint("warning: ", s.kind))
 }

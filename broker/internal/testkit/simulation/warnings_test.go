@@ -3,106 +3,163 @@
 package simulation
 
 import (
+	"errors"
 	"testing"
 	"time"
 
 	"gregor/broker/internal/integrity/setaside"
 	"gregor/internal/problem"
+	"gregor/log/skipped"
 )
 
-// newCalmRun returns a run without nodes, in which no fault explains anything.
-func newCalmRun(t *testing.T) *drawnRun {
+// newJudgedRun returns a run without nodes that has had some incidents. Its topic "a" has one partition.
+func newJudgedRun(t *testing.T, settings map[string]string, had ...incident) *drawnRun {
 	w := newWorld(Options{})
 	t.Cleanup(func() { w.fail(nil) })
-	return &drawnRun{run: &run{world: w}, draw: &draw{}, watermarks: &watermarks{space: w.space, stop: 97}}
+	r := &drawnRun{run: &run{world: w}, draw: &draw{}, symptoms: symptoms(), watermarks: &watermarks{space: w.space, stop: 97}}
+	topic := &drawnTopic{topicDraw: topicDraw{name: "a", replicas: 2}, allowed: newAllowances(r.watermarks, settings)}
+	topic.all = []*history{{partition: &partition{topic: "a"}, allowed: topic.allowed}}
+	r.live = []*drawnTopic{topic}
+	for _, i := range had {
+		r.incidents.add(&i)
+	}
+	return r
 }
 
-// accepts reports whether a warning passes while exactly the given causes are present.
-func (r *drawnRun) accepts(causes cause, line string) bool {
-	r.causes.Store(uint32(causes))
+func (r *drawnRun) accepts(line string) bool {
 	r.checkWarning(line)
 	return r.ctx.Err() == nil
 }
 
-func TestExcusesAfterALogIsSetAside(t *testing.T) {
+func TestAWarningNeedsItsCauseOnItsNode(t *testing.T) {
 	const (
-		replica = ` on=node1 partition=a-0`
-		whole   = `msg="replica is set aside and copied from its leader again"` + replica
-		part    = `msg="part of a log is set aside"` + replica
-		slow    = `msg="slow disk, so it is set aside" on=node1`
-		saved   = `msg="the commit log has the newest records of a partition that is not in the directory"` + replica
-		left    = `msg="directory is left alone: its log was set aside" on=node1`
+		torn     = `level=WARN msg="cutting a torn tail off the log; that is normal" on=node1`
+		moved    = `msg="log may be newer than the metadata and is set aside" on=node1 reason="` + setaside.Moved + `"`
+		lacks    = `msg="replica is damaged and leaves the ISR" on=node1 partition=b-0 error="starts at 9, but another replica at 5"`
+		scrubbed = `msg="objects in the remote store cannot be checked" on=node1 error=`
 	)
+	crash := incident{causes: byOutage | byCrash, node: "node1", replicas: []string{"b-0"}}
+	healed := crash
+	healed.healed = time.Now().Add(-time.Second)
+	full := incident{causes: byFullDisk, node: "node1", injected: true}
 	for _, c := range []struct {
-		name, first, second string
-		hasRestarted, want  bool
+		name, line string
+		had        []incident
+		want       bool
 	}{
-		{name: "records of a whole log", first: whole, second: saved, want: true},
-		{name: "records after a complete start", first: whole, second: saved, hasRestarted: true},
-		{name: "records of a log that stays", first: part, second: saved},
-		{name: "directory of a part", first: part, second: left, want: true},
-		{name: "directory after a slow disk", first: slow, second: left},
+		{"its own crash", torn, []incident{crash}, true},
+		{"the crash of another", torn, []incident{{causes: byCrash, node: "node2"}}, false},
+		{"a crash that has healed", torn, []incident{healed}, false},
+		{"a kind with a number", `msg="broker 12 has a slow disk" on=node1`, []incident{{causes: byStall}}, true},
+		{"a word of a kind", `msg="the backup is on fire" on=node1`, []incident{{causes: byStore | byLoss}}, false},
+		{"a moved replica after a crash", moved, []incident{crash}, true},
+		{"a moved replica after an outage", moved, []incident{{causes: byOutage}}, false},
+		{"a log start after a crash on a full disk", lacks, []incident{crash, full}, true},
+		{"a log start after a crash", lacks, []incident{crash}, false},
+		{"a log start on a full disk", lacks, []incident{full}, false},
+		{"a scrub without its metadata", scrubbed + `__remote_log_metadata`, []incident{crash}, true},
+		{"a scrub without its store", scrubbed + `refused`, []incident{crash}, false},
 	} {
-		t.Run(c.name, func(t *testing.T) {
-			r := newCalmRun(t)
-			if !r.accepts(byLoss|byStall, c.first) {
-				t.Fatalf("%s is not explained", c.first)
-			}
-			if c.hasRestarted {
-				r.startedAt.Store("node1", time.Now().Add(time.Second))
-			}
-			if got := r.accepts(0, c.second); got != c.want {
-				t.Errorf("%s is explained: %t, want %t", c.second, got, c.want)
-			}
-		})
-	}
-}
-
-func TestMovedReplicaIsKeptOnlyAfterACrash(t *testing.T) {
-	const line = `msg="log may be newer than the metadata and is set aside" on=node1 reason="` + setaside.Moved + `"`
-	if newCalmRun(t).accepts(byOutage, line) {
-		t.Error("an outage explains the warning")
-	}
-	r := newCalmRun(t)
-	if !r.accepts(byCrash, line) {
-		t.Error("a crash does not explain the warning")
-	}
-	for id, want := range map[int32]bool{1: true, 2: false} {
-		if got := r.explains(problem.Problem{Kind: problem.MovedReplicasKept, Subject: problem.Broker(id)}); got != want {
-			t.Errorf("the problem of broker %d is explained: %t, want %t", id, got, want)
+		if got := newJudgedRun(t, nil, c.had...).accepts(c.line); got != c.want {
+			t.Errorf("%s: the warning is explained: %t, want %t", c.name, got, c.want)
 		}
 	}
 }
 
-func TestReplicaLacksItsStartOnlyAfterAnUnrecordedDeletion(t *testing.T) {
+func TestRecordsInTheCommitLogOutlastALogOnlyUntilAStart(t *testing.T) {
 	const (
-		deleted = `msg="disk is full: old segments are deleted before the log start offsets are written" on=node1`
-		damaged = `msg="replica is damaged and leaves the ISR"`
-		lacks   = ` partition=a-0 error="log a-0 starts at offset 626, but another replica at 596"`
+		whole = `msg="replica is set aside and copied from its leader again" on=node1 partition=b-0`
+		saved = `msg="the commit log has the newest records of a partition that is not in the directory" on=node1 partition=b-0`
 	)
-	for line, want := range map[string]bool{
-		damaged + ` on=node1` + lacks:                            true,
-		damaged + ` on=node2` + lacks:                            false,
-		damaged + ` on=node1 partition=a-0 error="bad checksum"`: false,
-	} {
-		r := newCalmRun(t)
-		if !r.accepts(byFullDisk, deleted) {
-			t.Fatal("a full disk does not explain the deletion")
-		}
-		if got := r.accepts(byFullDisk|byCrash|byOutage, line); got != want {
-			t.Errorf("%s is explained: %t, want %t", line, got, want)
+	r := newJudgedRun(t, nil, incident{causes: byLoss})
+	if !r.accepts(whole) || !r.accepts(saved) {
+		t.Fatal("the records are not explained")
+	}
+	r.startedAt.Store("node1", time.Now().Add(time.Second))
+	if r.accepts(saved) {
+		t.Error("the records are still explained after a start")
+	}
+}
+
+func TestOnlyAShortRetentionKeepsOvertakingAConsumer(t *testing.T) {
+	const line = `msg="client keeps being refused" reason=offset_out_of_range topic=a client=a1.5`
+	for _, c := range []struct {
+		retention  string
+		slow, want bool
+	}{{"1000", false, true}, {"10000", false, false}, {"-1", true, false}} {
+		r := newJudgedRun(t, map[string]string{retentionMs: c.retention})
+		r.consumersByID.Store("a1.5", &consumer{topic: r.live[0], slow: c.slow})
+		if got := r.accepts(line); got != c.want {
+			t.Errorf("%+v: the refusal is explained: %t", c, got)
 		}
 	}
 }
 
-func TestOnlyAShortRetentionKeepsOvertakingAPromptConsumer(t *testing.T) {
-	const line = `msg="client keeps being refused" reason=offset_out_of_range topic=a client=a1.5`
-	for retention, want := range map[string]bool{"1000": true, "10000": false, "-1": false} {
-		r := newCalmRun(t)
-		allowed := newAllowances(r.watermarks, map[string]string{retentionMs: retention})
-		r.consumersByID.Store("a1.5", &consumer{topic: &drawnTopic{allowed: allowed}})
-		if got := r.accepts(0, line); got != want {
-			t.Errorf("with retention.ms=%s, the refusal is explained: %t, want %t", retention, got, want)
+func TestAnUncleanElectionNeedsACause(t *testing.T) {
+	const line = `msg="unclean leader election; records are lost" on=node3 topic=a partition=0 leader=2 isr=[2] "isr before"=`
+	unclean := map[string]string{uncleanElection: "true"}
+	down := incident{causes: byCrash, node: "node1"}
+	for _, c := range []struct {
+		name, before string
+		settings     map[string]string
+		had          []incident
+		want         error
+	}{
+		{"the ISR is down", `[1]`, unclean, []incident{down}, nil},
+		{"it is not permitted", `[1]`, nil, []incident{down}, ErrNeedlessElection},
+		{"the ISR runs", `[1]`, unclean, nil, ErrNeedlessElection},
+		{"the leader was in the ISR", `"[1 2]"`, unclean, []incident{down}, ErrNeedlessElection},
+		{"or in the ELR", `[1] "elr before"=[2]`, unclean, []incident{down}, ErrNeedlessElection},
+		{"and was damaged", `"[1 2]"`, unclean, []incident{down, {causes: byDamage, node: "node2"}}, nil},
+	} {
+		err := newJudgedRun(t, c.settings, c.had...).checkElection(parseWarning(line+c.before), true)
+		if !errors.Is(err, c.want) {
+			t.Errorf("%s: got %v, want %v", c.name, err, c.want)
 		}
+	}
+}
+
+func TestAGapNeedsACauseInItsPartition(t *testing.T) {
+	cut := func(node, replica string) incident {
+		return incident{causes: byPowerCut, node: node, replicas: []string{replica}}
+	}
+	unsynced := map[string]string{flushMessages: "100"}
+	for _, c := range []struct {
+		name     string
+		settings map[string]string
+		had      []incident
+		want     error
+	}{
+		{"both replicas lose power", unsynced, []incident{cut("node1", "a-0"), cut("node2", "a-0")}, nil},
+		{"they have synced", nil, []incident{cut("node1", "a-0"), cut("node2", "a-0")}, ErrNeedlessGap},
+		{"one keeps running", unsynced, []incident{cut("node1", "a-0")}, ErrNeedlessGap},
+		{"other nodes lose power", unsynced, []incident{cut("node1", "b-0"), cut("node2", "b-0")}, ErrNeedlessGap},
+	} {
+		r := newJudgedRun(t, c.settings, c.had...)
+		h := r.live[0].all[0]
+		h.entries = []*entry{{number: 0}, {number: 1, offset: skipped.MinOffsets}}
+		r.settleLosses(r.live[0], h, ofUncleanElection|ofUnsyncedWrites)
+		if err := h.checkGaps(); !errors.Is(err, c.want) {
+			t.Errorf("%s: got %v, want %v", c.name, err, c.want)
+		}
+		report := problem.Problem{Kind: problem.RecordsLost, Subject: problem.Topic("a")}
+		if got := r.explains(report); got != (c.want == nil) {
+			t.Errorf("%s: the report is explained: %t", c.name, got)
+		}
+	}
+}
+
+func TestWorkIsOwedOnlyIfItFits(t *testing.T) {
+	old, last := &entry{key: "k"}, &entry{key: "k", offset: 2}
+	closed := storedSegment{bytes: 3100, ageMs: 50, records: []storedRecord{
+		{old, 1000}, {&entry{key: "k", offset: 1}, 1000}, {last, 1000},
+	}}
+	segments := []storedSegment{closed, {bytes: 10}}
+	p := policy{maxLagMs: never, retentionMs: 40, retentionBytes: never, dirtyRatio: 0.5}
+	if p.replaced(segments, 1080) == nil || p.replaced(segments, 1079) != nil {
+		t.Error("compaction is not owed exactly if the 1080 bytes that it keeps have room")
+	}
+	if p.expired(segments, true) != old || p.expired(segments[:1], true) != nil {
+		t.Error("retention is not owed exactly for the closed segment")
 	}
 }

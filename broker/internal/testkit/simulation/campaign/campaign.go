@@ -1,11 +1,13 @@
 package campaign
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
 	"io"
 	"io/fs"
+	"maps"
 	"os"
 	"path/filepath"
 	"slices"
@@ -16,6 +18,9 @@ import (
 
 // EventMark distinguishes what the simulation does from what the brokers log.
 const EventMark = "=== "
+
+// ExcuseMark precedes the name of an excuse that a seed has needed.
+const ExcuseMark = "--- excused: "
 
 // A failure prints this many lines from the beginning and from the end of its events, and of its output.
 const headLines, tailLines = 60, 100
@@ -34,7 +39,9 @@ type Config struct {
 	Process func(ctx context.Context, seed uint64) Exit
 	// Repeat returns the shell command that runs a seed again.
 	Repeat func(seed uint64) string
-	Out    io.Writer
+	// Excuses are the names of all that a seed may use.
+	Excuses []string
+	Out     io.Writer
 }
 
 // Exit is how the process of a seed has ended.
@@ -56,11 +63,17 @@ type Summary struct {
 	Failed []uint64
 	// CPU is the time that the processes of all these seeds have used.
 	CPU time.Duration
+	// Excuses has the number of seeds that have needed each.
+	Excuses map[string]int
 }
 
-// String returns a few lines, of which the last is "P passed, F failed".
+// String returns lines of which the last is "P passed, F failed".
 func (s Summary) String() string {
 	var text strings.Builder
+	byUse := func(a, b string) int { return cmp.Or(cmp.Compare(s.Excuses[a], s.Excuses[b]), cmp.Compare(a, b)) }
+	for _, name := range slices.SortedFunc(maps.Keys(s.Excuses), byUse) {
+		fmt.Fprintf(&text, "%5d seeds needed the excuse: %s\n", s.Excuses[name], name)
+	}
 	if seeds := s.Passed + len(s.Failed); seeds > 0 {
 		fmt.Fprintf(&text, "%.1f CPU seconds a seed\n", s.CPU.Seconds()/float64(seeds))
 	}
@@ -83,6 +96,10 @@ type campaign struct {
 // Run runs the seeds in their order. When ctx ends, it stops those that are running, and does not count them.
 func Run(ctx context.Context, config Config) Summary {
 	c := &campaign{Config: config, began: time.Now()}
+	c.summary.Excuses = map[string]int{}
+	for _, name := range c.Excuses {
+		c.summary.Excuses[name] = 0
+	}
 	var workers sync.WaitGroup
 	for range c.Workers {
 		workers.Go(func() { c.work(ctx) })
@@ -124,6 +141,12 @@ func (c *campaign) finish(seed uint64, exit Exit) {
 	defer c.mu.Unlock()
 	c.summary.CPU += exit.CPU
 	log := LogFile(c.Logs, seed)
+	text, err := os.ReadFile(log)
+	for line := range strings.Lines(string(text)) {
+		if _, name, isExcuse := strings.Cut(line, ExcuseMark); isExcuse {
+			c.summary.Excuses[strings.TrimSpace(name)]++
+		}
+	}
 	if exit.Failure == nil {
 		c.summary.Passed++
 		fmt.Fprintf(c.Out, "seed %d passed in %.1f CPU seconds\n", seed, exit.CPU.Seconds())
@@ -134,7 +157,6 @@ func (c *campaign) finish(seed uint64, exit Exit) {
 	}
 	c.summary.Failed = append(c.summary.Failed, seed)
 	fmt.Fprintf(c.Out, "--- FAIL: seed %d: %v\n", seed, exit.Failure)
-	text, err := os.ReadFile(log)
 	if err != nil {
 		fmt.Fprintf(c.Out, "    it has left no log: %v\n", err)
 	}

@@ -17,7 +17,7 @@ func scripted(t *testing.T, out *strings.Builder) Config {
 	return Config{
 		First: 10, Workers: 2, Logs: logs, Out: out,
 		Process: func(_ context.Context, seed uint64) Exit {
-			err := os.WriteFile(LogFile(logs, seed), []byte("1.0 === kill node1\n1.5 level=INFO\n"), 0o600)
+			err := os.WriteFile(LogFile(logs, seed), []byte("1.0 === kill node1\n1.5 level=INFO\n2.0 "+ExcuseMark+"used\n"), 0o600)
 			if seed == 11 {
 				return Exit{Failure: errors.New("exit status 2"), Output: "panic: broken\n"}
 			}
@@ -42,6 +42,16 @@ func TestAFailureEndsOneSeedAndLeavesItsLog(t *testing.T) {
 	}
 	if logs, err := os.ReadDir(config.Logs); err != nil || len(logs) != 1 || logs[0].Name() != "seed-11.log" {
 		t.Errorf("got the logs %v and the error %v, want only that of seed 11", logs, err)
+	}
+}
+
+func TestExcusesAreCountedBySeed(t *testing.T) {
+	config := scripted(t, &strings.Builder{})
+	config.Count = 3
+	config.Excuses = []string{"used", "unused"}
+	const want = "    0 seeds needed the excuse: unused\n    3 seeds needed the excuse: used\n"
+	if got := Run(t.Context(), config).String(); !strings.HasPrefix(got, want) {
+		t.Errorf("got the summary %q, want it to begin with %q", got, want)
 	}
 }
 

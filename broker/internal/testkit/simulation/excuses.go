@@ -1,0 +1,74 @@
+package simulation
+
+import (
+	"fmt"
+	"slices"
+
+	"gregor/broker/internal/testkit/simulation/campaign"
+)
+
+// excuse is a reason for which a check lets pass what would otherwise be a violation. Each kind of warning in the table
+// of symptoms is one too.
+type excuse string
+
+const (
+	// These are about records.
+	requestedElection  excuse = "an unclean election that the operator has requested passes over a sound replica"
+	earlierAttempt     excuse = "a second unclean election brings back an earlier attempt of a write"
+	passedInGap        excuse = "a second unclean election brings back records that a consumer has passed"
+	hiddenByTrim       excuse = "a trim that has failed hides records from a consumer"
+	resetToEnd         excuse = "a consumer that has missed a record resets to the end"
+	storedAgain        excuse = "a retry after the deletion of a delayed record stores it again"
+	gapInStore         excuse = "the log start passes a gap that only a failing store has"
+	staleLeader        excuse = "a leader that is cut off calls a later offset out of range"
+	workAfterDamage    excuse = "a node with damaged files deletes nothing"
+	erasureWithoutRoom excuse = "erasure waits for room"
+
+	// These are about warnings.
+	damagedNode        excuse = "a node with damaged files warns of anything"
+	unrecordedDeletion excuse = "a replica counts as damaged after a deletion on a full disk"
+	stillSetAside      excuse = "a start mentions a log that was set aside"
+	unreplayedRecords  excuse = "the commit log has records of a log that was set aside"
+	movedAfterCrash    excuse = "a node keeps a moved replica after its crash"
+	idleConnection     excuse = "an idle connection fails after a crash"
+	trimmedWaiting     excuse = "a trim deletes delayed records"
+	overtakenConsumer  excuse = "the log start keeps overtaking a consumer"
+	loweredSegments    excuse = "a batch exceeds a segment.bytes that was lowered"
+	tinyOffsetSegments excuse = "a commit exceeds offsets.topic.segment.bytes"
+	earlyDeletion      excuse = "a disk is above gregor.disk.delete.percent"
+	jobWithoutRoom     excuse = "a job waits for room on a tight disk"
+	compactedQueue     excuse = "a queue reads a compacted topic"
+	movedReplicaGone   excuse = "a move between disks names a replica that has left"
+	remoteMetadataAway excuse = "a scrub of the store lacks __remote_log_metadata"
+)
+
+// allExcuses returns the names of all, so that a campaign can list those that no seed has needed.
+func allExcuses() (names []string) {
+	for _, e := range []excuse{
+		requestedElection, earlierAttempt, passedInGap, hiddenByTrim, resetToEnd, storedAgain, gapInStore, staleLeader,
+		workAfterDamage, erasureWithoutRoom, damagedNode, unrecordedDeletion, stillSetAside, unreplayedRecords,
+		movedAfterCrash, idleConnection, trimmedWaiting, overtakenConsumer, loweredSegments, tinyOffsetSegments,
+		earlyDeletion, jobWithoutRoom, compactedQueue, movedReplicaGone, remoteMetadataAway,
+	} {
+		names = append(names, string(e))
+	}
+	for _, s := range symptoms() {
+		names = append(names, string(s.excuse()))
+	}
+	for kind := range problemCauses() {
+		names = append(names, string(excuseOfProblem(kind)))
+	}
+	slices.Sort(names)
+	return slices.Compact(names)
+}
+
+// excuses returns applies. It logs the first use of an excuse, so call it only where the check would otherwise fail.
+func (j *journal) excuses(e excuse, applies bool) bool {
+	if !applies {
+		return false
+	}
+	if _, wasUsed := j.excused.LoadOrStore(e, true); !wasUsed {
+		fmt.Fprintln(j, campaign.ExcuseMark+string(e))
+	}
+	return true
+}

@@ -1,0 +1,216 @@
+package simulation
+
+import (
+	"errors"
+	"fmt"
+	"slices"
+	"strconv"
+	"strings"
+	"time"
+
+	"gregor/broker/internal/replication/lostend"
+	"gregor/internal/problem"
+	"gregor/log/skipped"
+)
+
+// settleTime is how long a node must have run without a fault before its cluster must count on it.
+const settleTime = 10 * time.Second
+
+var (
+	// ErrNeedlessGap is the violation of skipped offsets, or of a report of lost records, in a partition to which
+	// nothing has happened that can lose records.
+	ErrNeedlessGap = errors.New("a gap or a report of lost records without a cause")
+	// ErrNeedlessElection is the violation of an unclean election where a clean one was possible.
+	ErrNeedlessElection = errors.New("an unclean election without a cause")
+)
+
+// setbacks is what has happened to a partition that can lose records. The lock of its history guards it.
+type setbacks struct {
+	// requested and elected say that in this round the operator has asked for an unclean election, and that the
+	// controller has held one.
+	requested, elected bool
+	elections          int
+	// inRound has the causes of a loss that the last audit has found, and inRun those of all audits.
+	inRound, inRun risk
+	// judged counts the entries that have been searched for gaps.
+	judged int
+}
+
+// requestElection notes that the operator asks for an unclean election.
+func (h *history) requestElection() {
+	h.mu.Lock()
+	defer h.mu.Unlock()
+	h.setbacks.requested = true
+}
+
+func (h *history) setbacksSoFar() setbacks {
+	h.mu.Lock()
+	defer h.mu.Unlock()
+	return h.setbacks
+}
+
+// historyOf returns that of a partition such as "a-0", or nil if it is not in a drawn topic that exists.
+func (r *drawnRun) historyOf(partition string) *history {
+	all := r.histories()
+	if i := slices.IndexFunc(all, func(h *history) bool { return h.partition.String() == partition }); i >= 0 {
+		return all[i]
+	}
+	return nil
+}
+
+// checkElection notes the unclean election that a controller logs, and requires that it had no better choice. One that
+// is not confirmed may be the attempt of a controller that was replaced, and is only noted.
+func (r *drawnRun) checkElection(w warning, confirmed bool) error {
+	h := r.historyOf(w.partition())
+	if h == nil {
+		return nil
+	}
+	h.mu.Lock()
+	h.setbacks.elected = true
+	h.setbacks.elections++
+	requested := h.setbacks.requested
+	h.mu.Unlock()
+	if !confirmed {
+		return nil
+	}
+	if !requested && h.allowed.risksOfFaults(false)&ofUncleanElection == 0 {
+		return fmt.Errorf("%w: nobody has permitted one for %s", ErrNeedlessElection, h.name)
+	}
+	members, hasChanged := w["isr before"]
+	if !hasChanged {
+		members = w["isr"]
+	}
+	for id := range strings.FieldsSeq(strings.Trim(members, "[]") + " " + strings.Trim(w["elr before"], "[]")) {
+		member := "node" + id
+		// The new leader has evidently been running, and has been reached.
+		isThere := id == w["leader"] || (r.hasSettled(member) && r.hasSettled(w["on"]))
+		if isThere && r.couldLead(member, h) && !r.journal.excuses(requestedElection, requested) {
+			return fmt.Errorf("%w: %s was in the ISR or ELR of %s, was running, and had all its records",
+				ErrNeedlessElection, member, h.name)
+		}
+	}
+	return nil
+}
+
+// hasSettled reports whether a node has been running without a fault for settleTime.
+func (r *drawnRun) hasSettled(node string) bool {
+	since := time.Now().Add(-settleTime)
+	return r.incidents.find(func(i *incident) bool { return i.node == node && i.lastedInto(since) }) == nil
+}
+
+// couldLead reports whether nothing has harmed the log of a replica, or has kept the controller from asking about it.
+func (r *drawnRun) couldLead(node string, h *history) bool {
+	harmful := byDiskError | byFullDisk
+	if h.allowed.isUnsynced() {
+		harmful |= byPowerCut
+	}
+	since := time.Now().Add(-settleTime)
+	hindrances := r.incidents.find(func(i *incident) bool {
+		return i.causes&(byStall|byLink|byDNS) != 0 && i.lastedInto(since)
+	})
+	return hindrances == nil && r.causesOn(node)&harmful == 0 && !r.incidents.ever(byDamage, node)
+}
+
+// mayHaveShortened reports whether one of some causes has hit a replica of a partition in this round, and no other
+// replica is sure to have kept running.
+func (r *drawnRun) mayHaveShortened(t *drawnTopic, h *history, causes cause) bool {
+	open := r.incidents.find((*incident).isOpen)
+	faults, nodes, isHit := 0, map[string]bool{}, false
+	for _, i := range open {
+		if i.injected {
+			faults++
+		}
+		if i.node != "" {
+			nodes[i.node] = true
+		}
+		isHit = isHit || (i.causes&causes != 0 && slices.Contains(i.replicas, h.partition.String()))
+	}
+	// A follower on a tight disk can leave the ISR without a fault.
+	isAlone := faults <= 1 && len(nodes) == 1 && t.replicas > 1 && !r.draw.isTight()
+	return isHit && !isAlone
+}
+
+// settleLosses returns the causes for which a partition may have lost its end in this round, given those that were
+// permitted.
+func (r *drawnRun) settleLosses(t *drawnTopic, h *history, permitted risk) risk {
+	happened := permitted &^ (ofUncleanElection | ofUnsyncedWrites)
+	if h.allowed.isUnsynced() && r.mayHaveShortened(t, h, byPowerCut|byDiskError) {
+		happened |= ofUnsyncedWrites
+	}
+	if r.mayHaveShortened(t, h, byDamage) {
+		happened |= ofUnknownEnd
+	}
+	h.mu.Lock()
+	defer h.mu.Unlock()
+	s := &h.setbacks
+	if s.elected {
+		happened |= ofUncleanElection
+	}
+	s.requested, s.elected = false, false
+	s.inRound, s.inRun = happened, s.inRun|happened
+	return happened &^ ofUnknownEnd
+}
+
+// checkGaps requires a cause in this round for each gap between the acknowledged offsets that is new.
+func (h *history) checkGaps() error {
+	h.mu.Lock()
+	defer h.mu.Unlock()
+	next := int64(0)
+	for _, e := range h.entries {
+		if e.offset < 0 {
+			continue
+		}
+		if e.number >= h.setbacks.judged {
+			h.setbacks.judged = e.number + 1
+			if e.offset-next >= skipped.MinOffsets/2 && h.setbacks.inRound == 0 {
+				return fmt.Errorf("%w: %s skips the offsets from %d to %d", ErrNeedlessGap, h.name, next, e.offset)
+			}
+		}
+		next = e.offset + 1
+	}
+	return nil
+}
+
+// checkLossReports requires a cause for each report of lost records that is new. It follows the audits of a round.
+func (r *drawnRun) checkLossReports() error {
+	p := r.nodes[0].process
+	reports, _, err := (&lostend.Reports{Tree: p.tree, Catalog: p.catalog, Now: time.Now}).Read(r.ctx)
+	for _, report := range reports {
+		partition := report.Topic + "-" + strconv.Itoa(int(report.Partition))
+		name := fmt.Sprint(report.TopicID, partition, report.LeaderEpoch, report.Cause)
+		if _, isJudged := r.lossReports.LoadOrStore(name, true); isJudged {
+			continue
+		}
+		var causes risk
+		if h := r.historyOf(partition); h != nil {
+			s := h.setbacksSoFar()
+			causes = s.inRound
+			if report.Cause == lostend.BehindBackup {
+				causes = s.inRun // the backup finds that out later
+			}
+		}
+		if causes == 0 {
+			r.failf("%w: %s is said to have lost records, with the cause %s", ErrNeedlessGap, partition, report.Cause)
+		}
+	}
+	return err
+}
+
+// hasHadSetback reports whether something has ever happened to a partition of the topic that can lose records.
+func (t *drawnTopic) hasHadSetback() bool {
+	return slices.ContainsFunc(t.histories(), func(h *history) bool { return h.setbacksSoFar().inRun != 0 })
+}
+
+// checkLossReported requires that health tells of the records that a topic has lost.
+func (r *drawnRun) checkLossReported(topic string) error {
+	problems, err := r.problems()
+	if err != nil {
+		return err
+	}
+	for _, p := range problems {
+		if p.Kind == problem.RecordsLost && p.Subject == problem.Topic(topic) {
+			return nil
+		}
+	}
+	return fmt.Errorf("%s has lost records, and health does not report %s for it", topic, problem.RecordsLost.Name)
+}

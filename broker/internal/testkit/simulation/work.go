@@ -1,0 +1,273 @@
+package simulation
+
+import (
+	"errors"
+	"fmt"
+	"math"
+	"slices"
+	"strconv"
+	"strings"
+	"time"
+
+	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"gregor/broker/internal/testkit/kafkatest"
+	"gregor/log/batch"
+	"gregor/log/vfs"
+)
+
+const (
+	// workTime is what the manual gives retention and compaction once a record is due.
+	workTime = 10 * time.Minute
+	// workPause keeps the searches few, since each reads whole replicas.
+	workPause = 5 * time.Second
+	// rollTime is log.roll.ms of all brokers.
+	rollTime = time.Minute
+	// recordOverhead is a lower limit of what a record takes besides its value, even in a compressed batch.
+	recordOverhead = 10
+	// never is a limit that is not set.
+	never = math.MaxInt64
+)
+
+// ErrWorkUndone is the violation of a record that retention or compaction must have removed.
+var ErrWorkUndone = errors.New("retention or compaction does not happen")
+
+// policy has the settings of a topic that say when its records must go.
+type policy struct {
+	deletes, compacts           bool
+	retentionMs, retentionBytes int64
+	minLagMs, maxLagMs          int64
+	dirtyRatio                  float64
+}
+
+// policyOf asks for the settings of a topic, because a request that has failed may still have changed them.
+func (r *drawnRun) policyOf(topic string) (policy, error) {
+	req := kafkatest.DescribeConfigsRequest(kmsg.ConfigResourceTypeTopic, topic)
+	node := r.admin.anyNode()
+	resp, err := ask[*kmsg.DescribeConfigsResponse](r.ctx, r.admin, node, operatorTimeout, req)
+	if err != nil {
+		return policy{}, err
+	}
+	values := map[string]string{}
+	for _, c := range resp.Resources[0].Configs {
+		values[c.Name] = kafkatest.Text(c.Value)
+	}
+	limit := func(key string) int64 {
+		if n, err := strconv.ParseInt(values[key], 10, 64); err == nil && n >= 0 {
+			return n
+		}
+		return never
+	}
+	p := policy{
+		deletes: strings.Contains(values[cleanupPolicy], "delete"), compacts: strings.Contains(values[cleanupPolicy], "compact"),
+		retentionMs: limit(retentionMs), retentionBytes: limit(retentionBytes),
+		minLagMs: limit("min.compaction.lag.ms"), maxLagMs: limit("max.compaction.lag.ms"),
+	}
+	p.dirtyRatio, err = strconv.ParseFloat(values["min.cleanable.dirty.ratio"], 64)
+	return p, errors.Join(refusal(node, resp.Resources[0].ErrorCode), err)
+}
+
+// storedSegment is a segment as the simulation reads it from a disk.
+type storedSegment struct {
+	bytes   int64
+	ageMs   int64 // of its newest timestamp
+	records []storedRecord
+}
+
+type storedRecord struct {
+	*entry
+	valueBytes int64
+}
+
+// readSegments returns the segments of a replica, each as far as it is valid.
+func (h *history) readSegments(n *node) (segments []storedSegment) {
+	names, _ := n.segments(h.partition) // a node without the replica has none
+	var reader batch.Reader
+	defer reader.Release()
+	h.mu.Lock()
+	defer h.mu.Unlock()
+	for _, name := range names {
+		content, _ := vfs.ReadFile(n.disk.stored, name, math.MaxInt32) // it may just have been deleted
+		s := storedSegment{ageMs: math.MaxInt64}
+		for {
+			header, err := batch.ReadHeader(content)
+			if err != nil || header.Size() > len(content) || reader.Reset(content[:header.Size()], 0) != nil {
+				break
+			}
+			content = content[header.Size():]
+			s.bytes += int64(header.Size())
+			s.ageMs = min(s.ageMs, time.Now().UnixMilli()-header.MaxTimestamp)
+			for record := (batch.Record{}); reader.Next(&record); {
+				name, _ := record.Headers.Lookup(nameHeader)
+				if e, err := h.identify(name, record.Key, record.Value); err == nil && e.offset == record.Offset {
+					s.records = append(s.records, storedRecord{e, int64(len(record.Value))})
+				}
+			}
+		}
+		segments = append(segments, s)
+	}
+	return segments
+}
+
+// expired returns a record of the newest segment that retention must delete, or nil. isWritten says that the
+// active segment may get further records.
+func (p policy) expired(segments []storedSegment, isWritten bool) (witness *entry) {
+	var rest int64
+	for _, s := range segments {
+		rest += s.bytes
+	}
+	for i, s := range segments {
+		rest -= s.bytes
+		if (isWritten && i == len(segments)-1) || (s.ageMs <= p.retentionMs && rest < p.retentionBytes) {
+			break
+		}
+		if len(s.records) > 0 {
+			witness = s.records[0].entry
+		}
+	}
+	return witness
+}
+
+// replaced returns a record that compaction must remove, and whose segment can be copied in that much room, or nil.
+// The lock of their history must be held.
+func (p policy) replaced(segments []storedSegment, room int64) *entry {
+	if len(segments) == 0 {
+		return nil
+	}
+	hasDeadline := p.maxLagMs < never
+	if !hasDeadline {
+		segments = segments[:len(segments)-1] // nothing has to close the active one
+	}
+	// A log that is compacted has one value for each key. So whatever it has beyond the largest is not compacted yet.
+	last, largest := map[string]*entry{}, map[string]int64{}
+	var total, dirty int64
+	for _, s := range segments {
+		total += s.bytes
+		for _, record := range s.records {
+			if record.visibility != visible || (s.ageMs <= p.minLagMs && !hasDeadline) {
+				continue
+			}
+			dirty += min(largest[record.key], record.valueBytes)
+			largest[record.key] = max(largest[record.key], record.valueBytes)
+			last[record.key] = record.entry
+		}
+	}
+	isDirty := float64(dirty) > p.dirtyRatio*float64(total)
+	for _, s := range segments {
+		var witness *entry
+		kept := s.bytes
+		for _, record := range s.records {
+			later := last[record.key]
+			if later == nil || later.offset <= record.offset || record.visibility != visible {
+				continue
+			}
+			kept -= record.valueBytes + recordOverhead
+			if !record.tombstone && (isDirty || time.Since(later.acked).Milliseconds() > p.maxLagMs) {
+				witness = record.entry
+			}
+		}
+		// A copy may use the reserve of the disk only if it frees as much as it takes.
+		if witness != nil && kept <= room && (2*kept <= s.bytes || kept <= room/4) {
+			return witness
+		}
+	}
+	return nil
+}
+
+// owedWork is a record that must leave a replica.
+type owedWork struct {
+	job     string
+	node    *node
+	history *history
+	witness *entry
+}
+
+// findOwedWork returns what the settings require of the replicas, judging by their disks. Either a disk is full, or
+// the writers have ended.
+func (r *drawnRun) findOwedWork(isFull bool) (owed []owedWork) {
+	for _, t := range r.live {
+		p, err := r.policyOf(t.name)
+		// Retention waits for deliveries, which wait like producers. A tiered log has its older segments elsewhere.
+		if err != nil || (isFull && t.settings[deliverTo] != "") {
+			continue
+		}
+		if t.allowed.tiered {
+			p.retentionBytes = never
+		}
+		for _, h := range t.histories() {
+			for _, n := range r.nodes {
+				segments := h.readSegments(n)
+				if e := p.expired(segments, isFull); e != nil && p.deletes {
+					owed = append(owed, owedWork{"retention", n, h, e})
+				}
+				room := r.roomBeside(n, h)
+				h.mu.Lock()
+				if e := p.replaced(segments, room); e != nil && p.compacts {
+					owed = append(owed, owedWork{"compaction", n, h, e})
+				}
+				h.mu.Unlock()
+			}
+		}
+	}
+	return owed
+}
+
+// roomBeside returns how large a copy fits on the disk of a replica.
+func (r *drawnRun) roomBeside(n *node, h *history) int64 {
+	if !r.draw.isTight() {
+		return math.MaxInt64
+	}
+	used, passing := sizeBelow(n.disk.stored, n.logDirs[n.disk.logDirOf(n.partitionDir(h.partition))])
+	size := r.space.size.Load()
+	return size - used + passing - size/150 // indexes and the writes meanwhile need room too
+}
+
+// isOwed reports whether the record is still there, and for compaction, whether its copy still fits.
+func (r *drawnRun) isOwed(w owedWork, p policy) bool {
+	segments, room := w.history.readSegments(w.node), r.roomBeside(w.node, w.history)
+	isThere := slices.ContainsFunc(segments, func(s storedSegment) bool {
+		return slices.ContainsFunc(s.records, func(record storedRecord) bool { return record.entry == w.witness })
+	})
+	w.history.mu.Lock()
+	defer w.history.mu.Unlock()
+	return isThere && (w.job != "compaction" || p.replaced(segments, room) != nil)
+}
+
+// awaitWork requires that the work which is due now gets done. It gives up if the cluster stops being whole.
+func (r *drawnRun) awaitWork(owed []owedWork, situation string) {
+	for began := time.Now(); len(owed) > 0 && r.sleep(workPause) && r.isWhole(); {
+		owed = slices.DeleteFunc(owed, func(w owedWork) bool {
+			p, err := r.policyOf(w.history.topic)
+			return err == nil && !r.isOwed(w, p)
+		})
+		if time.Since(began) <= workTime {
+			continue
+		}
+		for _, w := range owed {
+			if !r.journal.excuses(workAfterDamage, r.incidents.ever(byDamage, w.node.name())) {
+				r.check(fmt.Errorf("%w: %s, %s has not removed %s of %s from %s within %v",
+					ErrWorkUndone, situation, w.job, w.witness, w.history.name, w.node.name(), workTime))
+			}
+		}
+		return
+	}
+}
+
+func (r *drawnRun) isWhole() bool {
+	return !slices.ContainsFunc(r.nodes, func(n *node) bool { return n.process == nil || r.checkNode(n) != nil })
+}
+
+// isStillFull is isFull for an operator who first lets the brokers do the work that would free their disks.
+func (r *drawnRun) isStillFull() bool {
+	if !r.isFull() {
+		return false
+	}
+	// What has filled the disks is still in active segments, which compaction does not touch.
+	if r.repairedAt.IsZero() && r.draw.has(compaction) {
+		r.sleep(rollTime + 2*maxPause)
+	}
+	if r.isWhole() {
+		r.awaitWork(r.findOwedWork(true), "on a full disk")
+	}
+	return r.isFull()
+}
