@@ -6,9 +6,6 @@ import (
 	"math"
 	"path/filepath"
 	"slices"
-
-	"gregor/log/batch"
-	"gregor/log/vfs"
 )
 
 // unsizedSwap is a swap whose size Contents does not record. If it ends below the next segment, either compaction has
@@ -111,7 +108,7 @@ func (s *unsizedSwap) restorable() (files []fileKey, err error) {
 func (s *unsizedSwap) liesWithin(files []fileKey, ends []int64) (bool, error) {
 	path := s.path(s.base, logExt+swapExt)
 	within := true
-	err := surveyFile(s.fs, path, path, false, func(_ vfs.File, _ int64, e batch.Entry) error {
+	err := surveyFile(s.fs, path, path, false, func(e *Surveyed) error {
 		i, _ := slices.BinarySearch(ends, e.LastOffset+1)
 		within = within && i < len(files) && files[i].base <= e.BaseOffset
 		return nil

@@ -99,16 +99,16 @@ func (p *SalvagePlan) add(base int64, damage Loss) {
 func (p *SalvagePlan) verifySegment(fsys vfs.FS, dir string, base, limit int64) (end int64, err error) {
 	name := fileName(base, logExt)
 	end = base
-	err = surveyFile(fsys, filepath.Join(dir, name), name, true, func(_ vfs.File, pos int64, e batch.Entry) error {
-		if overlapsNext(&e, end, limit) { // Open accepts this only below the recovery point
+	err = surveyFile(fsys, filepath.Join(dir, name), name, true, func(e *Surveyed) error {
+		if overlapsNext(&e.Entry, end, limit) { // Open accepts this only below the recovery point
 			return fmt.Errorf("%s overlaps %s from byte %d on, as when it is restored after a split; "+
 				"start the broker, and first do what gregor cluster scrub says about that",
-				name, fileName(limit, logExt), pos)
+				name, fileName(limit, logExt), e.Pos)
 		}
 		// No checksum covers the offsets.
 		skipsPoint := end < p.DurableEnd && e.BaseOffset >= p.DurableEnd
 		if e.LastOffset < end || e.LastOffset >= limit || e.Magic >= 2 && e.BaseOffset < end || skipsPoint {
-			return &CorruptError{File: name, Pos: pos, Err: fmt.Errorf("offset %d is out of order", e.LastOffset)}
+			return &CorruptError{File: name, Pos: e.Pos, Err: fmt.Errorf("offset %d is out of order", e.LastOffset)}
 		}
 		end = e.LastOffset + 1
 		return nil
@@ -191,16 +191,16 @@ func (s *undecidedScan) markUpTo(offset int64) (done bool) {
 }
 
 func (s *undecidedScan) readSegment(name string) error {
-	header := make([]byte, batch.HeaderSize)
 	path := filepath.Join(s.Dir, name)
-	err := surveyFile(s.FS, path, name, false, func(file vfs.File, at int64, e batch.Entry) error {
+	err := surveyFile(s.FS, path, name, false, func(e *Surveyed) error {
 		if s.markUpTo(e.BaseOffset) {
 			return ErrStop
 		}
 		if e.Magic < 2 {
 			return nil
 		}
-		if _, err := file.ReadAt(header, at); err != nil {
+		header, err := e.Bytes(batch.HeaderSize)
+		if err != nil {
 			return err
 		}
 		switch h, err := batch.ReadHeader(header); {

@@ -7,6 +7,7 @@ import (
 	"io"
 	"io/fs"
 	"path/filepath"
+	"slices"
 
 	"gregor/log/batch"
 	"gregor/log/vfs"
@@ -21,15 +22,38 @@ const (
 // ErrStop ends a SurveySegment early, without an error.
 var ErrStop = errors.New("enough was seen")
 
+// Surveyed is the entry that a survey has reached. It and its bytes are valid only during its visit.
+type Surveyed struct {
+	batch.Entry
+	Pos int64
+
+	scan  scanner
+	spare []byte // for what the scanner's buffer does not hold
+}
+
+// Bytes returns the first n bytes of the entry. It reads the file only if the survey does not have them any more.
+func (e *Surveyed) Bytes(n int) ([]byte, error) {
+	if at := e.Pos - e.scan.from; at >= 0 && at+int64(n) <= int64(e.scan.have) {
+		return e.scan.buf[at:][:n:n], nil
+	}
+	e.spare = slices.Grow(e.spare[:0], n)[:n]
+	if got, err := e.scan.file.ReadAt(e.spare, e.Pos); got < n {
+		return nil, noEOF(err)
+	}
+	return e.spare, nil
+}
+
 // SurveySegment calls visit with each entry of a segment's file between pos and size, and checks the checksums if
 // verify is set. It changes nothing, and returns the position after the last complete entry. If the entry there is
 // damaged or incomplete, the error is a *CorruptError. Other errors come from visit or from the disk.
-func SurveySegment(file io.ReaderAt, name string, pos, size int64, verify bool, visit func(pos int64, e batch.Entry) error) (int64, error) {
+func SurveySegment(file io.ReaderAt, name string, pos, size int64, verify bool, visit func(*Surveyed) error) (int64, error) {
 	chunk := int64(surveyHeaderChunk)
 	if verify {
 		chunk = surveyChunk
 	}
-	s := scanner{file: file, pos: pos, end: size, verify: verify, buf: make([]byte, min(chunk, max(size-pos, batch.HeaderSize)))}
+	buf := make([]byte, min(chunk, max(size-pos, batch.HeaderSize)))
+	current := &Surveyed{scan: scanner{file: file, pos: pos, end: size, verify: verify, buf: buf}}
+	s := &current.scan
 	for {
 		err := s.next()
 		var disk *readError
@@ -41,7 +65,8 @@ func SurveySegment(file io.ReaderAt, name string, pos, size int64, verify bool, 
 		case err != nil:
 			return s.pos, &CorruptError{File: name, Pos: s.pos, Err: err}
 		}
-		switch err := visit(s.at, s.entry); {
+		current.Entry, current.Pos = s.entry, s.at
+		switch err := visit(current); {
 		case errors.Is(err, ErrStop):
 			return s.pos, nil
 		case err != nil:
@@ -51,7 +76,7 @@ func SurveySegment(file io.ReaderAt, name string, pos, size int64, verify bool, 
 }
 
 // surveyFile is SurveySegment for the whole file at path. Errors call the file name.
-func surveyFile(fsys vfs.FS, path, name string, verify bool, visit func(vfs.File, int64, batch.Entry) error) error {
+func surveyFile(fsys vfs.FS, path, name string, verify bool, visit func(*Surveyed) error) error {
 	file, err := fsys.OpenRead(path)
 	if err != nil {
 		return err
@@ -61,9 +86,7 @@ func surveyFile(fsys vfs.FS, path, name string, verify bool, visit func(vfs.File
 	if err != nil {
 		return err
 	}
-	_, err = SurveySegment(file, name, 0, size, verify, func(at int64, e batch.Entry) error {
-		return visit(file, at, e)
-	})
+	_, err = SurveySegment(file, name, 0, size, verify, visit)
 	return err
 }
 
@@ -75,7 +98,7 @@ func SurveySize(file io.ReaderAt, size int64) int64 {
 	}
 	// Records may end in zeros, so only their headers show where the padding begins. A running broker may append more.
 	for from := int64(0); ; {
-		end, _ := SurveySegment(file, "", from, size, false, func(int64, batch.Entry) error { return nil })
+		end, _ := SurveySegment(file, "", from, size, false, func(*Surveyed) error { return nil })
 		switch {
 		case isPadding(file, end, size):
 			return end

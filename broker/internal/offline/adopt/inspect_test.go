@@ -14,6 +14,7 @@ import (
 	"gregor/log/logdir"
 	"gregor/log/producer"
 	"gregor/log/vfs/crashfs"
+	"gregor/log/vfs/faultfs"
 )
 
 // fixture is a directory of a broker with ZooKeeper in memory: topic t of two partitions, of which Kafka compacted the second, and its offsets.
@@ -113,6 +114,33 @@ func TestInspectZooKeeper(t *testing.T) {
 	var text strings.Builder
 	if err := p.Print(&text); err != nil || !strings.Contains(text.String(), "t, id kALPolkCTO2ScoCqTgFPoQ: 2 partitions") {
 		t.Errorf("%v\n%s", err, text.String())
+	}
+}
+
+func TestSmallBatchesAreReadInBulk(t *testing.T) {
+	const batches = 500
+	f := newFixture(t)
+	var segment strings.Builder
+	for offset := range int64(batches) {
+		segment.WriteString(f.batch(offset, 5*producerBlock+offset, 1))
+	}
+	f.put("/a/t-0/00000000000000000000.log", segment.String())
+	f.put("/a/__consumer_offsets-0/00000000000000000000.log", segment.String())
+	observed, reads := faultfs.New(f.mem), 0
+	observed.Observe(func(o faultfs.Op) {
+		if o.Kind == faultfs.Read && strings.HasSuffix(o.Name, ".log") {
+			reads++
+		}
+	})
+	p, err := Inspect(t.Context(), Options{FS: observed, Dirs: []string{"/a"}, Full: true})
+	if err != nil {
+		t.Fatal(err)
+	}
+	if p.NextProducerID != 6*producerBlock+producerReserve || p.Groups.Bad+p.Groups.Newer != batches {
+		t.Errorf("not all batches were seen: the next producer id is %d, and the groups are %+v", p.NextProducerID, p.Groups)
+	}
+	if reads > 10 {
+		t.Errorf("%d reads for three small segments", reads)
 	}
 }
 

@@ -7,7 +7,6 @@ import (
 
 	"gregor/broker/internal/storage/handover"
 	"gregor/log"
-	"gregor/log/batch"
 )
 
 // overdueGrace allows for segments that expired in the ordinary way since Kafka was stopped.
@@ -68,7 +67,7 @@ func (in *inspection) endsBefore(seg segment, cutoffMs int64) (bool, error) {
 	}
 	defer f.Close()
 	newest := int64(-1)
-	_, err = log.SurveySegment(f, seg.name, 0, seg.size, false, func(_ int64, e batch.Entry) error {
+	_, err = log.SurveySegment(f, seg.name, 0, seg.size, false, func(e *log.Surveyed) error {
 		if newest = max(newest, e.MaxTimestamp); newest >= cutoffMs {
 			return log.ErrStop
 		}

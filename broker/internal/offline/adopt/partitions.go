@@ -186,13 +186,13 @@ func (in *inspection) readSegment(p *Partition, tp logdir.TopicPartition, s *log
 	first := true
 	p.End = -1
 	next := seg.base
-	end, err := log.SurveySegment(f, seg.name, 0, seg.size, in.Full, func(pos int64, e batch.Entry) error {
+	end, err := log.SurveySegment(f, seg.name, 0, seg.size, in.Full, func(e *log.Surveyed) error {
 		if first {
 			p.Formats[e.Magic]++
 			first = false
 		}
 		if e.LastOffset < next {
-			return &log.CorruptError{File: seg.name, Pos: pos, Err: fmt.Errorf("offset %d is below %d", e.LastOffset, next)}
+			return &log.CorruptError{File: seg.name, Pos: e.Pos, Err: fmt.Errorf("offset %d is below %d", e.LastOffset, next)}
 		}
 		next = e.LastOffset + 1
 		p.LeaderEpoch = max(p.LeaderEpoch, e.LeaderEpoch)
@@ -200,10 +200,10 @@ func (in *inspection) readSegment(p *Partition, tp logdir.TopicPartition, s *log
 			return log.ErrStop
 		}
 		if in.Progress != nil {
-			in.Progress(in.checkedBytes+pos+int64(e.Size), in.totalBytes)
+			in.Progress(in.checkedBytes+e.Pos+int64(e.Size), in.totalBytes)
 		}
 		if e.Magic == 2 {
-			return in.producerOf(f, pos)
+			return in.producerOf(e)
 		}
 		return nil
 	})
@@ -222,9 +222,9 @@ func (in *inspection) readSegment(p *Partition, tp logdir.TopicPartition, s *log
 }
 
 // producerOf learns the producer id of a batch.
-func (in *inspection) producerOf(f vfs.File, pos int64) error {
-	head := make([]byte, batch.HeaderSize)
-	if _, err := f.ReadAt(head, pos); err != nil {
+func (in *inspection) producerOf(e *log.Surveyed) error {
+	head, err := e.Bytes(batch.HeaderSize)
+	if err != nil {
 		return err
 	}
 	h, err := batch.ReadHeader(head)

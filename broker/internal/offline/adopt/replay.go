@@ -3,7 +3,7 @@ package adopt
 import (
 	"encoding/binary"
 	"errors"
-	"io"
+	"fmt"
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 
@@ -74,24 +74,18 @@ func (in *inspection) replay(p *Partition, each func(h *batch.Header, rec *batch
 
 func replaySegment(f vfs.File, seg segment, from int64, each func(h *batch.Header, rec *batch.Record)) (whole bool, err error) {
 	var r batch.Reader
-	var buf []byte
-	_, err = log.SurveySegment(f, seg.name, 0, seg.size, false, func(pos int64, e batch.Entry) error {
+	var h batch.Header
+	var rec batch.Record
+	_, err = log.SurveySegment(f, seg.name, 0, seg.size, true, func(e *log.Surveyed) error {
 		if e.Size > maxInternalBatch {
-			return &log.CorruptError{File: seg.name, Pos: pos, Err: batch.ErrTooLarge}
+			return &log.CorruptError{File: seg.name, Pos: e.Pos, Err: batch.ErrTooLarge}
 		}
-		if cap(buf) < e.Size {
-			buf = make([]byte, e.Size)
+		data, err := e.Bytes(e.Size)
+		if err != nil {
+			return fmt.Errorf("reading %s at byte %d: %w", seg.name, e.Pos, err)
 		}
-		if _, err := f.ReadAt(buf[:e.Size], pos); err != nil && !errors.Is(err, io.EOF) {
-			return err
-		}
-		err := batch.Verify(buf[:e.Size])
-		if err == nil {
-			err = r.Reset(buf[:e.Size], 0)
-		}
-		if err == nil {
-			h := r.Header()
-			var rec batch.Record
+		if err = r.Reset(data, 0); err == nil {
+			h = r.Header()
 			for r.Next(&rec) {
 				if rec.Offset >= from {
 					each(&h, &rec)
@@ -100,7 +94,7 @@ func replaySegment(f vfs.File, seg segment, from int64, each func(h *batch.Heade
 			err = r.Err()
 		}
 		if err != nil {
-			return &log.CorruptError{File: seg.name, Pos: pos, Err: err}
+			return &log.CorruptError{File: seg.name, Pos: e.Pos, Err: err}
 		}
 		return nil
 	})

@@ -66,18 +66,18 @@ func (r *recaller) fetch(ctx context.Context, p piece, file vfs.File) error {
 func (p piece) verify(file io.ReaderAt) (size int64, newest batch.Entry, err error) {
 	s, next := &p.Segment, p.Segment.StartOffset
 	newest.MaxTimestamp = -1
-	_, err = log.SurveySegment(file, s.Log(), 0, p.Size, true, func(pos int64, e batch.Entry) error {
+	_, err = log.SurveySegment(file, s.Log(), 0, p.Size, true, func(e *log.Surveyed) error {
 		epoch := layout.EpochAt(s.LeaderEpochs, e.LastOffset)
 		misplaced := e.BaseOffset < next || e.LastOffset > s.EndOffset || e.BaseOffset < p.next && e.LastOffset >= p.next
 		if misplaced || epoch >= 0 && e.LeaderEpoch > epoch {
 			return fmt.Errorf("%s: %w: offset %d of leader epoch %d cannot be at byte %d",
-				s.Log(), objectstore.ErrDamaged, e.BaseOffset, e.LeaderEpoch, pos)
+				s.Log(), objectstore.ErrDamaged, e.BaseOffset, e.LeaderEpoch, e.Pos)
 		}
 		next = e.LastOffset + 1
 		if next <= p.next {
-			size = pos + int64(e.Size)
+			size = e.Pos + int64(e.Size)
 			if e.MaxTimestamp > newest.MaxTimestamp {
-				newest = e
+				newest = e.Entry
 			}
 		}
 		return nil

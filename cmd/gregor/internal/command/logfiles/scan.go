@@ -1,11 +1,9 @@
 package logfiles
 
 import (
-	"bufio"
 	"fmt"
 	"io"
 	"os"
-	"slices"
 
 	"gregor/log"
 	"gregor/log/batch"
@@ -41,16 +39,16 @@ func (s *scanner) scanFile(file io.ReaderAt, seg segment, visit func(*checkedBat
 	if !seg.follows || s.next < seg.base {
 		s.next = seg.base
 	}
-	content := bufio.NewReaderSize(io.NewSectionReader(file, 0, seg.size), 64<<10)
 	// SurveySegment compares the checksum first, so a damaged size field never causes an allocation.
-	_, err := log.SurveySegment(file, seg.path, 0, seg.size, true, func(position int64, e batch.Entry) error {
-		s.current = checkedBatch{Entry: e, position: position, data: slices.Grow(s.current.data[:0], e.Size)[:e.Size]}
-		if _, err := io.ReadFull(content, s.current.data); err != nil {
-			return fmt.Errorf("reading %s at byte %d: %w", seg.path, position, err)
+	_, err := log.SurveySegment(file, seg.path, 0, seg.size, true, func(e *log.Surveyed) error {
+		data, err := e.Bytes(e.Size)
+		if err != nil {
+			return fmt.Errorf("reading %s at byte %d: %w", seg.path, e.Pos, err)
 		}
+		s.current = checkedBatch{Entry: e.Entry, position: e.Pos, data: data}
 		if err := s.check(&s.current); err != nil {
 			s.next = 0 // a damaged offset must not discredit the following segments
-			return &log.CorruptError{File: seg.path, Pos: position, Err: err}
+			return &log.CorruptError{File: seg.path, Pos: e.Pos, Err: err}
 		}
 		return visit(&s.current)
 	})
