@@ -5,6 +5,7 @@ import (
 	"cmp"
 	"errors"
 	"fmt"
+	"slices"
 	"strconv"
 	"time"
 
@@ -25,7 +26,15 @@ type dumper struct {
 	reader  batch.Reader
 	json    *recordio.Writer // for records; it is never used together with out
 	scratch kgo.Record
+	line    []byte
 }
+
+// writeTo must be called before anything is printed.
+func (d *dumper) writeTo(s terminal.Streams) {
+	d.out, d.json = bufio.NewWriterSize(s.Out, 64<<10), recordio.NewWriter(s, terminal.JSON, nil)
+}
+
+func (d *dumper) flush() error { return cmp.Or(d.out.Flush(), d.json.Flush()) }
 
 func dumpCommand(s terminal.Streams) *cobra.Command {
 	var d dumper
@@ -47,7 +56,7 @@ produce reads. They include the records of aborted transactions.`,
 				return err
 			}
 			warnOfCommitLogs(s, segments)
-			d.out, d.json = bufio.NewWriter(s.Out), recordio.NewWriter(s, terminal.JSON, nil)
+			d.writeTo(s)
 			return d.dump(segments)
 		},
 	}
@@ -64,7 +73,7 @@ func (d *dumper) dump(segments []segment) error {
 			fmt.Fprintf(d.out, "%s:\n", terminal.Escape(seg.path))
 		}
 		problems = append(problems, s.scan(seg, func(b *checkedBatch) error { return d.printBatch(seg.path, b) }))
-		if err := cmp.Or(d.out.Flush(), d.json.Flush()); err != nil {
+		if err := d.flush(); err != nil {
 			return err
 		}
 	}
@@ -74,7 +83,7 @@ func (d *dumper) dump(segments []segment) error {
 func (d *dumper) printBatch(file string, b *checkedBatch) (err error) {
 	switch {
 	case d.format == terminal.Text:
-		_, err = fmt.Fprintln(d.out, summarize(file, b))
+		err = d.writeLine(summarize(file, b).appendText(d.line[:0]))
 	case !d.records:
 		err = terminal.WriteJSON(d.out, summarize(file, b))
 	}
@@ -96,16 +105,39 @@ func (d *dumper) printRecord(r *batch.Record) error {
 		}
 		return d.json.Buffer(&d.scratch)
 	}
-	fmt.Fprintf(d.out, "  offset=%d time=%s key=%s value=%s", r.Offset, timeText(r.Timestamp), quote(r.Key), quote(r.Value))
+	line := appendNumber(d.line[:0], "  offset=", r.Offset)
+	line = appendTime(line, r.Timestamp)
+	line = appendQuoted(append(line, " key="...), r.Key)
+	line = appendQuoted(append(line, " value="...), r.Value)
 	for h := range r.Headers.All() {
-		fmt.Fprintf(d.out, " header=%q:%s", h.Key, quote(h.Value))
+		line = strconv.AppendQuote(append(line, " header="...), h.Key)
+		line = appendQuoted(append(line, ':'), h.Value)
 	}
-	return d.out.WriteByte('\n')
+	return d.writeLine(line)
 }
 
-func quote(b []byte) string {
+// writeLine keeps the line's memory for the next one.
+func (d *dumper) writeLine(line []byte) error {
+	d.line = append(line, '\n')
+	_, err := d.out.Write(d.line)
+	return err
+}
+
+// appendQuoted quotes as strconv does, which is slow enough to be left the rest from the first unusual byte on.
+func appendQuoted(line, b []byte) []byte {
 	if b == nil {
-		return "null"
+		return append(line, "null"...)
 	}
-	return strconv.Quote(string(b))
+	line = append(line, '"')
+	for i, c := range b {
+		switch {
+		case c == '"' || c == '\\':
+			line = append(line, '\\')
+		case c < ' ' || c > '~':
+			opening := len(line)
+			return slices.Delete(strconv.AppendQuote(line, string(b[i:])), opening, opening+1)
+		}
+		line = append(line, c)
+	}
+	return append(line, '"')
 }

@@ -1,7 +1,6 @@
 package logfiles
 
 import (
-	"bufio"
 	"errors"
 	"fmt"
 	"io"
@@ -25,17 +24,18 @@ func PrintBatch(out io.Writer, format terminal.Format, file string, position int
 	if format == terminal.JSON {
 		return terminal.WriteJSON(out, summarize(file, &b))
 	}
-	_, err = fmt.Fprintln(out, summarize(file, &b))
+	_, err = out.Write(append(summarize(file, &b).appendText(nil), '\n'))
 	return err
 }
 
 // PrintRecords writes what `gregor data log dump --records` has for a file, up to its first damage.
-func PrintRecords(out io.Writer, format terminal.Format, name string, file io.ReaderAt, size int64) error {
-	d := dumper{format: format, records: true, out: bufio.NewWriter(out)}
+func PrintRecords(s terminal.Streams, format terminal.Format, name string, file io.ReaderAt, size int64) error {
+	d := dumper{format: format, records: true}
+	d.writeTo(s)
 	if format == terminal.Text {
 		fmt.Fprintf(d.out, "%s:\n", terminal.Escape(name))
 	}
 	seg := segment{path: name, size: log.SurveySize(file, size)}
 	err := new(scanner).scanFile(file, seg, func(b *checkedBatch) error { return d.printBatch(name, b) })
-	return errors.Join(err, d.out.Flush())
+	return errors.Join(err, d.flush())
 }

@@ -2,7 +2,6 @@ package logfiles
 
 import (
 	"encoding/binary"
-	"fmt"
 	"strconv"
 	"time"
 
@@ -28,8 +27,8 @@ type summary struct {
 	Control       string `json:"control,omitempty"`
 }
 
-func summarize(file string, b *checkedBatch) *summary {
-	s := &summary{
+func summarize(file string, b *checkedBatch) summary {
+	s := summary{
 		File: file, Position: b.position, Size: b.Size, BaseOffset: b.BaseOffset, LastOffset: b.LastOffset,
 		Records: b.records, Magic: b.Magic, Compression: nameOf(int(b.Codec), "none", "gzip", "snappy", "lz4", "zstd"),
 		MaxTimestamp: b.MaxTimestamp, LeaderEpoch: b.LeaderEpoch, ProducerID: -1, ProducerEpoch: -1, BaseSequence: -1,
@@ -61,27 +60,40 @@ func nameOf(n int, names ...string) string {
 	return strconv.Itoa(n)
 }
 
-func (s *summary) String() string {
-	text := fmt.Sprintf("offsets=%d-%d records=%d position=%d size=%d magic=%d compression=%s time=%s",
-		s.BaseOffset, s.LastOffset, s.Records, s.Position, s.Size, s.Magic, s.Compression, timeText(s.MaxTimestamp))
+func (s summary) appendText(line []byte) []byte {
+	line = appendNumber(line, "offsets=", s.BaseOffset)
+	line = appendNumber(line, "-", s.LastOffset)
+	line = appendNumber(line, " records=", s.Records)
+	line = appendNumber(line, " position=", s.Position)
+	line = appendNumber(line, " size=", s.Size)
+	line = appendNumber(line, " magic=", s.Magic)
+	line = append(append(line, " compression="...), s.Compression...)
+	line = appendTime(line, s.MaxTimestamp)
 	if s.LeaderEpoch >= 0 {
-		text += fmt.Sprintf(" leader_epoch=%d", s.LeaderEpoch)
+		line = appendNumber(line, " leader_epoch=", s.LeaderEpoch)
 	}
 	if s.ProducerID >= 0 {
-		text += fmt.Sprintf(" producer=%d producer_epoch=%d sequence=%d", s.ProducerID, s.ProducerEpoch, s.BaseSequence)
+		line = appendNumber(line, " producer=", s.ProducerID)
+		line = appendNumber(line, " producer_epoch=", s.ProducerEpoch)
+		line = appendNumber(line, " sequence=", s.BaseSequence)
 	}
 	if s.Transactional {
-		text += " transactional"
+		line = append(line, " transactional"...)
 	}
 	if s.Control != "" {
-		text += " control=" + s.Control
+		line = append(append(line, " control="...), s.Control...)
 	}
-	return text
+	return line
 }
 
-func timeText(millis int64) string {
+func appendNumber[N int | int8 | int16 | int32 | int64](line []byte, label string, n N) []byte {
+	return strconv.AppendInt(append(line, label...), int64(n), 10)
+}
+
+func appendTime(line []byte, millis int64) []byte {
+	line = append(line, " time="...)
 	if millis < 0 {
-		return "none"
+		return append(line, "none"...)
 	}
-	return time.UnixMilli(millis).UTC().Format("2006-01-02T15:04:05.000Z")
+	return time.UnixMilli(millis).UTC().AppendFormat(line, "2006-01-02T15:04:05.000Z")
 }

@@ -98,7 +98,7 @@ func (r *repairer) printOffline(plan []chosen) (failures error) {
 			if err != nil {
 				return err
 			}
-			err = logfiles.PrintRecords(r.Out, r.Format, listed.Name, file, listed.Bytes)
+			err = logfiles.PrintRecords(r.Streams, r.Format, listed.Name, file, listed.Bytes)
 			failures = errors.Join(failures, err, file.Close())
 		}
 	}

@@ -11,7 +11,7 @@ import (
 	"gregor/internal/protocol"
 )
 
-// cachedChunks covers the two places at which a file is read: where it is verified, and where it is decoded.
+// cachedChunks covers a batch that is read twice, because it is too large to be verified and decoded in one go.
 const cachedChunks = 8
 
 // print writes the records of the items. Damage ends only its own file.
@@ -21,7 +21,7 @@ func (r *repairer) print(plan []chosen) (failures error) {
 	for _, item := range plan {
 		for i, listed := range item.Files {
 			file := &remoteFile{ctx: ctx, session: r.Session, item: &item.RepairItem, index: i}
-			failures = errors.Join(failures, logfiles.PrintRecords(r.Out, r.Format, listed.Name, file, listed.Bytes))
+			failures = errors.Join(failures, logfiles.PrintRecords(r.Streams, r.Format, listed.Name, file, listed.Bytes))
 			if file.failure != nil {
 				return file.failure
 			}

@@ -1,12 +1,12 @@
 package terminal
 
 import (
-	"bufio"
+	"bytes"
 	"encoding/json"
 	"errors"
 	"fmt"
 	"io"
-	"strings"
+	"unicode/utf8"
 
 	"github.com/spf13/cobra"
 )
@@ -53,20 +53,24 @@ func (f *Format) Print(w io.Writer, result any, text func(*Page)) error {
 
 // WriteJSON writes v as one line of JSON without any raw control character.
 func WriteJSON(w io.Writer, v any) error {
-	var encoded strings.Builder
+	var encoded bytes.Buffer
 	encoder := json.NewEncoder(&encoded)
 	encoder.SetEscapeHTML(false)
 	if err := encoder.Encode(v); err != nil {
 		return err
 	}
 	// encoding/json leaves DEL, the C1 controls and the bidirectional controls as they are.
-	out := bufio.NewWriter(w)
-	for _, r := range encoded.String() {
-		if r != '\n' && IsControl(r) {
-			fmt.Fprintf(out, `\u%04x`, r)
-		} else {
-			out.WriteRune(r)
-		}
+	isRaw := func(r rune) bool { return r > '~' && IsControl(r) }
+	rest := encoded.Bytes()
+	var escaped []byte
+	for i := bytes.IndexFunc(rest, isRaw); i >= 0; i = bytes.IndexFunc(rest, isRaw) {
+		r, size := utf8.DecodeRune(rest[i:])
+		escaped = fmt.Appendf(escaped, `%s\u%04x`, rest[:i], r)
+		rest = rest[i+size:]
 	}
-	return out.Flush()
+	if escaped != nil {
+		rest = append(escaped, rest...)
+	}
+	_, err := w.Write(rest)
+	return err
 }
