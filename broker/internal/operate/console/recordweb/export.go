@@ -3,10 +3,13 @@ package recordweb
 import (
 	"bytes"
 	"cmp"
-	"encoding/json"
+	"encoding/base64"
+	"encoding/json/jsontext"
 	"fmt"
+	"math"
 	"net/http"
 	"slices"
+	"strconv"
 	"unicode/utf8"
 
 	"gregor/broker/internal/operate/console/ui"
@@ -49,6 +52,7 @@ func export(w http.ResponseWriter, r *web.Request) error {
 		return err
 	}
 	q.Limit, q.Cut, q.Decode = recordview.MaxRecords, recordview.MaxPageBytes, false
+	q.PackedLimit = math.MaxInt32 // each step reads the beginning of the next one too, so they should be few
 	if err := r.Reserve(readMemory + 2*maxExportBytes); err != nil {
 		return err
 	}
@@ -102,27 +106,38 @@ func findAll(r *web.Request, q protocol.SearchQuery) (lines []exportedLine, _ er
 func isCut(r *protocol.Record) bool { return r.Key.Cut() || r.Value.Cut() || r.HeadersCut() }
 
 func encodeLine(topic string, r *protocol.Record) []byte {
-	line, headers := linePair(r.Key, r.Value), make([]map[string]any, len(r.Headers))
+	const room = 192 // for the names of the fields, the numbers and some escapes
+	line := make([]byte, 0, room+len(topic)+len(r.Key.Data)+len(r.Value.Data))
+	line = appendLineField(append(line, '{'), "topic", protocol.Field{Data: []byte(topic)})
+	line = strconv.AppendInt(append(line, `,"partition":`...), int64(r.Partition), 10)
+	line = strconv.AppendInt(append(line, `,"offset":`...), r.Offset, 10)
+	line = strconv.AppendInt(append(line, `,"timestamp":`...), r.Timestamp, 10)
+	line = appendLinePair(append(line, ','), r.Key, r.Value)
+	line = append(line, `,"headers":[`...)
 	for i, h := range r.Headers {
-		headers[i] = linePair(h.Key, h.Value)
+		if i > 0 {
+			line = append(line, ',')
+		}
+		line = appendLinePair(append(line, '{'), h.Key, h.Value)
+		line = append(line, '}')
 	}
-	line["topic"], line["partition"], line["offset"] = topic, r.Partition, r.Offset
-	line["timestamp"], line["headers"] = r.Timestamp, headers
-	text, _ := json.Marshal(line) // cannot fail for these types
-	return append(text, '\n')
+	return append(line, "]}\n"...)
 }
 
-func linePair(key, value protocol.Field) map[string]any {
-	pair := map[string]any{}
-	for name, f := range map[string]protocol.Field{"key": key, "value": value} {
-		switch {
-		case f.Null():
-			pair[name] = nil
-		case utf8.Valid(f.Data):
-			pair[name] = string(f.Data)
-		default:
-			pair[name+"_base64"] = f.Data
-		}
+func appendLinePair(line []byte, key, value protocol.Field) []byte {
+	line = appendLineField(line, "key", key)
+	return appendLineField(append(line, ','), "value", value)
+}
+
+func appendLineField(line []byte, name string, f protocol.Field) []byte {
+	line = append(append(line, '"'), name...)
+	switch {
+	case f.Null():
+		return append(line, `":null`...)
+	case utf8.Valid(f.Data):
+		line, _ = jsontext.AppendQuote(append(line, `":`...), f.Data) // fails only for invalid UTF-8
+		return line
 	}
-	return pair
+	line = base64.StdEncoding.AppendEncode(append(line, `_base64":"`...), f.Data)
+	return append(line, '"')
 }

@@ -6,6 +6,7 @@ import (
 	"context"
 	"encoding/hex"
 	"maps"
+	"math"
 	"slices"
 	"time"
 
@@ -56,6 +57,7 @@ func (s *search) places(ctx context.Context, q protocol.SearchQuery) ([]*place, 
 	name := newKeyName(q.Key)
 	if s.foreign != nil { // all records are read, because the brokers cannot tell which keys match
 		q.Key, q.KeyAsShown, q.EveryEncoding, q.Decode, q.Since = nil, false, false, false, time.UnixMilli(0)
+		q.PackedLimit = math.MaxInt32
 	}
 	err := s.walk(ctx, &q, func(records []protocol.Record) error {
 		for _, r := range records {
