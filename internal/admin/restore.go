@@ -37,7 +37,8 @@ func (r *Restore) passingSettings() map[string]string {
 	return settings
 }
 
-// Restore makes a new topic whose records have given offsets. Only gregor allows that.
+// Restore makes a new topic whose records have given offsets. Only gregor allows that. Its partitions are filled one
+// after the other.
 type Restore struct {
 	Cluster Cluster
 	Topic   string
@@ -46,6 +47,8 @@ type Restore struct {
 	Hidden bool
 
 	id [16]byte
+	// leaders are by partition. One lookup serves all of them, because its cost grows with their number.
+	leaders map[int32]int32
 }
 
 // ID returns that of the topic, once it is created.
@@ -100,7 +103,8 @@ func (r *Restore) Finish(ctx context.Context) error {
 		topic.Configs = append(topic.Configs,
 			kmsg.IncrementalAlterConfigsRequestResourceConfig{Name: key, Op: kmsg.IncrementalAlterConfigOpDelete})
 	}
-	first := restoreTarget{Restore: r, leader: -1} // whose leader knows the topic, however new it is
+	r.leaders = nil                    // the request has only the name, so a new lookup must show that it is still this topic's
+	first := restoreTarget{Restore: r} // whose leader knows the topic, however new it is
 	return first.onLeader(ctx, func(ctx context.Context, leader Target) (again bool, _ error) {
 		req := kmsg.NewPtrIncrementalAlterConfigsRequest()
 		req.Resources = append(req.Resources, topic)

@@ -36,7 +36,7 @@ type Restored struct {
 
 // Copier returns one for a partition that is still empty. Call Begin first, and Flush last.
 func (r *Restore) Copier(partition int32) *Copier {
-	return &Copier{target: restoreTarget{Restore: r, partition: partition, leader: -1}, Result: Restored{Partition: partition}}
+	return &Copier{target: restoreTarget{Restore: r, partition: partition}, Result: Restored{Partition: partition}}
 }
 
 // Begin makes the empty log start at offset.

@@ -20,7 +20,6 @@ const restoreAttempts = 4
 type restoreTarget struct {
 	*Restore
 	partition int32
-	leader    int32 // negative until it has been looked up
 }
 
 // write appends batches that end below next, and waits until they are committed.
@@ -104,7 +103,7 @@ func (t *restoreTarget) onLeader(ctx context.Context, call leaderCall) error {
 		if !again || time.Now().After(deadline) {
 			return fmt.Errorf("writing to partition %d: %w", t.partition, err)
 		}
-		t.leader = -1
+		t.leaders = nil
 		select {
 		case <-ctx.Done():
 			return ctx.Err()
@@ -116,39 +115,44 @@ func (t *restoreTarget) onLeader(ctx context.Context, call leaderCall) error {
 func (t *restoreTarget) attempt(ctx context.Context, call leaderCall) (again bool, err error) {
 	ctx, cancel := context.WithTimeout(ctx, t.Timeout)
 	defer cancel()
-	if t.leader < 0 {
-		if t.leader, err = t.findLeader(ctx); err != nil {
+	if _, known := t.leaders[t.partition]; !known {
+		if t.leaders, err = t.findLeaders(ctx); err != nil {
 			return mayPass(err), err
 		}
 	}
-	return call(ctx, Target{Role: ExactBroker, Broker: t.leader})
+	leader, known := t.leaders[t.partition]
+	if !known {
+		return true, kerr.LeaderNotAvailable
+	}
+	return call(ctx, Target{Role: ExactBroker, Broker: leader})
 }
 
-// findLeader accepts no other topic of the same name.
-func (t *restoreTarget) findLeader(ctx context.Context) (int32, error) {
+// findLeaders leaves out the partitions without a leader. It accepts no other topic of the same name.
+func (r *Restore) findLeaders(ctx context.Context) (map[int32]int32, error) {
 	req := kmsg.NewPtrMetadataRequest()
-	req.Topics = []kmsg.MetadataRequestTopic{{Topic: &t.Topic}}
-	resp, err := request[*kmsg.MetadataResponse](ctx, t.Cluster, Target{}, req)
+	req.Topics = []kmsg.MetadataRequestTopic{{Topic: &r.Topic}}
+	resp, err := request[*kmsg.MetadataResponse](ctx, r.Cluster, Target{}, req)
 	if err != nil {
-		return -1, err
+		return nil, err
 	}
+	leaders := map[int32]int32{}
 	for _, topic := range resp.Topics {
 		if err := kerr.ErrorForCode(topic.ErrorCode); err != nil {
-			return -1, err
+			return nil, err
 		}
-		if t.id == [16]byte{} { // the controller has not named it
-			t.id = topic.TopicID
+		if r.id == [16]byte{} { // the controller has not named it
+			r.id = topic.TopicID
 		}
-		if topic.TopicID != t.id {
-			return -1, kerr.UnknownTopicID
+		if topic.TopicID != r.id {
+			return nil, kerr.UnknownTopicID
 		}
 		for _, p := range topic.Partitions {
-			if p.Partition == t.partition && p.Leader >= 0 {
-				return p.Leader, nil
+			if p.Leader >= 0 {
+				leaders[p.Partition] = p.Leader
 			}
 		}
 	}
-	return -1, kerr.LeaderNotAvailable
+	return leaders, nil
 }
 
 // mayPass reports whether err is a network error, or a retriable one of a broker.

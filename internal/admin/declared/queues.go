@@ -35,6 +35,7 @@ func (p *topicPlanner) prepareQueues(ctx context.Context) (prepared []preparedQu
 	for _, q := range p.state.queues {
 		deadLetterTopics[q.Group] = cmp.Or(q.DeadLetterTopic, deadLetterTopics[q.Group])
 	}
+	planner := queues.Planner{Cluster: p.target.Cluster}
 	for _, q := range p.state.queues {
 		if p.skipsCopy(q.place, q.Jobs.Name) {
 			continue
@@ -44,7 +45,7 @@ func (p *topicPlanner) prepareQueues(ctx context.Context) (prepared []preparedQu
 			q.Jobs = jobs.NewTopic
 		}
 		q.DeadLetterTopic = deadLetterTopics[q.Group]
-		plan, err := queues.Prepare(ctx, p.target.Cluster, q.Queue)
+		plan, err := planner.Prepare(ctx, q.Queue)
 		if err != nil {
 			jobs.place = q.place
 			return nil, jobs.placeOf(err).wrap(inKeys{err})

@@ -60,11 +60,11 @@ func ResetGroup(ctx context.Context, c admin.Cluster, group string) error {
 }
 
 // checkFeature refuses a cluster that would accept the settings, and then drop the jobs that the group gives up.
-func (p *Plan) checkFeature(ctx context.Context) error {
+func checkFeature(ctx context.Context, c admin.Cluster) error {
 	const feature, withDeadLetters = "share.version", 2
 	request := kmsg.NewPtrApiVersionsRequest()
 	request.ClientSoftwareName, request.ClientSoftwareVersion = "gregor", "1"
-	response, err := request.RequestWith(ctx, admin.To(p.cluster, admin.AnyBroker))
+	response, err := request.RequestWith(ctx, admin.To(c, admin.AnyBroker))
 	if err != nil || response.FinalizedFeaturesEpoch < 0 {
 		return err // or the broker does not tell
 	}
@@ -82,7 +82,7 @@ func (p *Plan) checkFeature(ctx context.Context) error {
 }
 
 // checkGroup finds what the broker would accept now and refuse once a worker joins.
-func (p *Plan) checkGroup(ctx context.Context) error {
+func (p *Plan) checkGroup() error {
 	backoff := time.Duration(numberOf(p.groupSettings[BackoffKey].Value)) * time.Millisecond
 	if p.Backoff != nil {
 		backoff = *p.Backoff
@@ -92,23 +92,29 @@ func (p *Plan) checkGroup(ctx context.Context) error {
 	if limit := p.MaxBackoff; limit != nil && *limit > 0 && (backoff == 0 || *limit < backoff) {
 		return fmt.Errorf("--max-backoff %v needs a --backoff that is more than 0 and not longer", *limit)
 	}
-	ctx, cancel := bestEffort(ctx)
-	defer cancel()
-	listed, _ := kmsg.NewPtrListGroupsRequest().RequestWith(ctx, admin.To(p.cluster, admin.AnyBroker))
-	if listed == nil {
-		return nil
-	}
-	for _, g := range listed.Groups {
-		if kind := strings.ToLower(g.GroupType); g.Group == p.Group && kind != "" && kind != "share" {
-			return fmt.Errorf("group %q is a %s group, not a share group; choose another name with --group", p.Group, kind)
-		}
+	if kind := p.facts.groupTypes[p.Group]; kind != "" && kind != "share" {
+		return fmt.Errorf("group %q is a %s group, not a share group; choose another name with --group", p.Group, kind)
 	}
 	return nil
 }
 
+func readGroupTypes(ctx context.Context, c admin.Cluster) map[string]string {
+	ctx, cancel := bestEffort(ctx)
+	defer cancel()
+	listed, _ := kmsg.NewPtrListGroupsRequest().RequestWith(ctx, admin.To(c, admin.AnyBroker))
+	if listed == nil {
+		return nil
+	}
+	types := make(map[string]string, len(listed.Groups))
+	for _, g := range listed.Groups {
+		types[g.Group] = strings.ToLower(g.GroupType)
+	}
+	return types
+}
+
 // nameDeadLetterTopic checks the name itself, because the broker does so only when it has a dead letter to write.
-func (p *Plan) nameDeadLetterTopic(ctx context.Context) error {
-	prefix, jobs := p.readPrefix(ctx), p.Jobs.Name
+func (p *Plan) nameDeadLetterTopic() error {
+	prefix, jobs := p.facts.deadLetterPrefix, p.Jobs.Name
 	p.defaultDeadLetterTopic = cmp.Or(prefix, "dlq.") + jobs
 	name := cmp.Or(p.DeadLetterTopic, p.groupSettings[DeadLetterTopicKey].Value, p.defaultDeadLetterTopic)
 	if p.DeadLetterTopic == "" && slices.Contains(p.Reset, DeadLetterTopicKey) {
@@ -125,17 +131,17 @@ func (p *Plan) nameDeadLetterTopic(ctx context.Context) error {
 }
 
 // readPrefix returns "" if the prefix cannot be read, for which the user may lack the right.
-func (p *Plan) readPrefix(ctx context.Context) string {
+func readPrefix(ctx context.Context, c admin.Cluster) string {
 	ctx, cancel := bestEffort(ctx)
 	defer cancel()
 	noTopics := &kmsg.MetadataRequest{Topics: []kmsg.MetadataRequestTopic{}}
-	cluster, err := noTopics.RequestWith(ctx, admin.To(p.cluster, admin.AnyBroker))
+	cluster, err := noTopics.RequestWith(ctx, admin.To(c, admin.AnyBroker))
 	if err != nil || len(cluster.Brokers) == 0 {
 		return ""
 	}
 	to := admin.Target{Role: admin.Owner, Broker: cluster.Brokers[0].NodeID}
 	name := strconv.Itoa(int(to.Broker))
-	all, _ := admin.DescribeSettings(ctx, p.cluster, to, kmsg.ConfigResourceTypeBroker, []string{name}, prefixKey)
+	all, _ := admin.DescribeSettings(ctx, c, to, kmsg.ConfigResourceTypeBroker, []string{name}, prefixKey)
 	return all[name][prefixKey].Value
 }
 

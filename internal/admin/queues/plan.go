@@ -39,25 +39,47 @@ type Plan struct {
 	Warnings    []string
 
 	cluster                   admin.Cluster
+	facts                     clusterFacts
 	groupSettings             settings
 	defaultDeadLetterTopic    string
 	holds                     []hold // to add to topics that exist
 	letterChange, groupChange admin.SettingsChange
 }
 
+// clusterFacts are the same for all queues. What cannot be read is empty.
+type clusterFacts struct {
+	groupTypes       map[string]string // by group, in lower case
+	deadLetterPrefix string
+}
+
 type settings = map[string]admin.Setting
 
+// Planner plans the queues of one run. It asks only once for what they have in common, such as the list of all groups.
+type Planner struct {
+	Cluster admin.Cluster
+
+	facts *clusterFacts // nil until they have been read
+}
+
 // Prepare has the broker validate everything, so that a mistake in one option creates nothing.
-func Prepare(ctx context.Context, c admin.Cluster, q Queue) (*Plan, error) {
+func (planner *Planner) Prepare(ctx context.Context, q Queue) (*Plan, error) {
+	c := planner.Cluster
 	q.Group = cmp.Or(q.Group, q.Jobs.Name)
 	present, err := ReadGroup(ctx, c, q.Group)
 	if err != nil {
 		return nil, err
 	}
-	p := &Plan{Queue: q, cluster: c, groupSettings: present}
-	for _, step := range []func(context.Context) error{
-		p.checkFeature, p.checkGroup, p.nameDeadLetterTopic, p.planTopics, p.planGroup,
-	} {
+	if planner.facts == nil {
+		if err := checkFeature(ctx, c); err != nil {
+			return nil, err
+		}
+		planner.facts = &clusterFacts{groupTypes: readGroupTypes(ctx, c), deadLetterPrefix: readPrefix(ctx, c)}
+	}
+	p := &Plan{Queue: q, cluster: c, facts: *planner.facts, groupSettings: present}
+	if err := cmp.Or(p.checkGroup(), p.nameDeadLetterTopic()); err != nil {
+		return nil, err
+	}
+	for _, step := range []func(context.Context) error{p.planTopics, p.planGroup} {
 		if err := step(ctx); err != nil {
 			return nil, err
 		}

@@ -82,7 +82,8 @@ func (o *creation) run(ctx context.Context, args []string) error {
 	if err != nil {
 		return err
 	}
-	p, err := queues.Prepare(ctx, o.Transport(), queues.Queue{
+	planner := queues.Planner{Cluster: o.Transport()}
+	p, err := planner.Prepare(ctx, queues.Queue{
 		Jobs:            changes.NewTopic{Name: args[0], Partitions: o.partitions, Replicas: o.replicas, Settings: settings},
 		Group:           o.group,
 		DeadLetterTopic: o.deadLetterTopic,
