@@ -51,6 +51,52 @@ func dumpJSON(s *scene) (subject, baseline side) {
 		printing("payload", s.readAll(topic, "-J")...)
 }
 
+func dumpText(s *scene) (subject, baseline side) {
+	s.start()
+	topic, records := s.newTopic(), s.Scaled(150_000)
+	s.writeTrips(topic, records, 2)
+	s.restart()
+	partition := filepath.Dir(s.Broker.Segment(topic, 0))
+	printing := func(command ...string) side {
+		return func() cost {
+			took := s.run(command)
+			printed := strings.Count(s.output(), ` key="rider/`)
+			s.expect(printed == records, "%d of %d records are printed", printed, records)
+			return took
+		}
+	}
+	return printing(s.Kind.Binary, "data", "log", "dump", partition, "--records"),
+		printing(s.readAll(topic, "-f", `  offset=%o time=%T key="%k" value="%s"\n`)...)
+}
+
+// restoreWide restores the same number of partitions on both sides, so a cost that grows with their square shows.
+func restoreWide(s *scene) (subject, baseline side) {
+	const parts, perPartition = 10, 20
+	bucket := s.path("bucket")
+	s.do(func() error { return os.Mkdir(bucket, 0o700) })
+	s.Broker.Kind = s.Kind.With("gregor.remote.url=file://"+bucket, "gregor.backup.scope=all")
+	s.do(s.Broker.Start)
+	restoring := func(partitions, times int) side {
+		topic, records := s.newTopic("-p", strconv.Itoa(partitions)), partitions*perPartition
+		s.writeTrips(topic, records, 2)
+		return func() (took cost) {
+			for range times {
+				restored := s.newName()
+				one := s.run(s.gregor("backup", "restore", "--topic", topic, "--as", restored))
+				took.broker, took.command = took.broker+one.broker, took.command+one.command
+				served := s.count(s.Broker, restored, partitions)
+				s.expect(served == records, "%d of %d records are restored", served, records)
+				s.run(s.gregor("topic", "delete", "--yes", restored))
+			}
+			return took
+		}
+	}
+	partitions := s.Scaled(100)
+	subject, baseline = restoring(parts*partitions, 1), restoring(partitions, parts)
+	s.restart() // a clean stop stores a last moment
+	return subject, baseline
+}
+
 // importData imports copies of gregor's partition directories, which have Kafka's format, and then serves them.
 func importData(s *scene) (subject, baseline side) {
 	const partitions = 200

@@ -1,7 +1,9 @@
 package features
 
 import (
+	"cmp"
 	"fmt"
+	"os"
 	"strings"
 	"time"
 
@@ -95,4 +97,43 @@ func (s *scene) count(b *target.Broker, topic string, partitions int) (records i
 		})
 	})
 	return records
+}
+
+// checkQueues has as many consumer groups on the broker as a cluster with so many queues might.
+func checkQueues(s *scene) (subject, baseline side) {
+	s.start()
+	queues := s.Scaled(100)
+	checking := func(list, entry string, count int) side {
+		file := s.path(list + ".yaml")
+		text := list + ":\n"
+		for i := range count {
+			text += fmt.Sprintf("  - "+entry+"\n", i)
+		}
+		s.do(func() error { return os.WriteFile(file, []byte(text), 0o600) })
+		s.run(s.gregor("apply", "-f", file, "--yes"))
+		return func() cost { return s.run(s.gregor("apply", "-f", file, "--check")) } // fails if anything differs
+	}
+	subject = checking("queues", "{name: jobs-%d, deliveries: 7}", queues)
+	baseline = checking("topics", "{name: plain-%d, config: {retention.ms: 9d}}", 3*queues)
+	s.addGroups(10*queues, "plain-0")
+	s.restart()
+	return subject, baseline
+}
+
+// addGroups makes consumer groups without members.
+func (s *scene) addGroups(count int, topic string) {
+	s.do(func() error {
+		return s.Broker.Do(func(c *raw.Conn) error {
+			for i := range count {
+				committer := raw.Member{Group: fmt.Sprint("readers-", i), Generation: -1}
+				s.do(func() error { return c.FindCoordinator(committer.Group) })
+				s.do(func() error { return c.Write(raw.CommitRequest(committer, topic, 0, 0)) })
+				s.do(func() error {
+					frame, err := c.ReadFrame()
+					return cmp.Or(err, raw.CheckCommit(frame))
+				})
+			}
+			return nil
+		})
+	})
 }

@@ -37,6 +37,10 @@ func rows() []row {
 		{"logins", 3, cpu, logins},
 		{"find-cold", 3, wall, search{records: 300_000, perBatch: 10, cold: true}.prepare},
 		{"lookup-cold", 3, wall, coldLookup},
+		{"restore-wide", 1, cpu, restoreWide},
+		{"check-queues", 3, cpu, checkQueues},
+		{"download", 3, cpu, downloadMatches},
+		{"dump-text", 3, cpu, dumpText},
 	}
 }
 

@@ -2,8 +2,10 @@ package features
 
 import (
 	"cmp"
+	"io"
 	"net/http"
 	"net/url"
+	"os"
 	"path/filepath"
 	"strings"
 	"time"
@@ -142,4 +144,39 @@ func coldLookup(s *scene) (subject, baseline side) {
 		return took
 	}
 	return s.cold(topic, subject), s.cold(topic, s.scan(topic, rider(wanted), wanted))
+}
+
+// downloadMatches asks for a file that stays within the console's limit at any scale.
+func downloadMatches(s *scene) (subject, baseline side) {
+	s.start()
+	topic, records := s.newTopic("-p", "4"), min(s.Scaled(30_000), 30_000)
+	s.writeTrips(topic, records, 3)
+	s.restart()
+	isRecord := func(_ int, line string) bool { return strings.Contains(line, `"key":"rider/`) }
+	subject = func() cost {
+		took := s.timed(func() { s.download(s.console + "/topics/" + topic + "/matches.jsonl?text=rider") })
+		s.expectLines(records, isRecord)
+		return took
+	}
+	baseline = func() cost {
+		took := s.run(s.gregor("consume", topic, "--to=end", "--format=json"))
+		s.expectLines(records, isRecord)
+		return took
+	}
+	return subject, baseline
+}
+
+// download saves a response where the output of a command goes.
+func (s *scene) download(url string) {
+	s.do(func() error {
+		response, err := (&http.Client{Timeout: s.patience()}).Get(url)
+		if err != nil {
+			return err
+		}
+		defer response.Body.Close()
+		body, err := io.ReadAll(response.Body)
+		s.fail(err)
+		s.expect(response.StatusCode == http.StatusOK, "GET %s: %s: %.300s", url, response.Status, body)
+		return os.WriteFile(s.path("output"), body, 0o600)
+	})
 }
