@@ -87,6 +87,11 @@ func (p *partition) hasRewrite() bool {
 // cut truncates the log. Committed records may have made compaction or a coordinator remove older ones, which the
 // leader still has. A log that loses such records is therefore rebuilt once it agrees with the leader's.
 func (f *fetcher) cut(p *partition, offset int64) error {
+	// After a change of leader, the previous fetcher may still be copying the records that this one is about to remove.
+	defer f.cutting.Lock(p.ID().String())()
+	if p.Leadership().Follower != p.follower {
+		return log.ErrNotFollower
+	}
 	if err := f.Keeper.KeepTail(p.Partition, offset); err != nil {
 		return err
 	}

@@ -36,7 +36,8 @@
 //
 // # Locks
 //
-// Outermost first; neither is held over I/O:
+// Outermost first; only the first is held over I/O:
+//   - shared.cutting: the truncation of one partition, with the copy of its tail
 //   - Manager.mu: which fetcher has which partition
 //   - inbox.mu: the events for one fetcher
 //

@@ -10,6 +10,7 @@ import (
 	"gregor/broker/internal/core/cluster"
 	"gregor/broker/internal/core/jobs"
 	"gregor/broker/internal/core/peers"
+	"gregor/broker/internal/core/topiclock"
 	"gregor/broker/internal/replication/replica"
 	"gregor/internal/config"
 	"gregor/internal/limits/throttle"
@@ -53,6 +54,7 @@ type shared struct {
 	Config
 	switchFetcher func(*partition)
 	throttle      *throttle.Throttle
+	cutting       topiclock.Table // by partition
 	goroutines    sync.WaitGroup
 	fetchedBytes  atomic.Int64
 	truncations   atomic.Int64

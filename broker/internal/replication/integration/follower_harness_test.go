@@ -47,6 +47,7 @@ type harness struct {
 	cluster  cluster.Cache
 	fetchers *follower.Manager
 	arbiter  arbiter
+	keeper   currentMetadata
 	room     spareRoom
 	jobs     *jobs.Supervisor
 	logged   kafkatest.LogBuffer
@@ -103,7 +104,7 @@ func newHarness(t testing.TB, disk *crashfs.FS, settings ...string) *harness {
 		DiskAlarm:   replica.NewDiskAlarm(logger, "/disk1", time.Now),
 		AdmitCopy:   func(*replica.Partition, int) error { return nil },
 		Arbiter:     &h.arbiter,
-		Keeper:      currentMetadata{},
+		Keeper:      &h.keeper,
 		Settings:    current,
 		Jobs:        h.jobs,
 		Logger:      logger,
@@ -283,12 +284,20 @@ func records(epoch int32, base, end int64) []byte {
 }
 
 // currentMetadata is a follower.Keeper that has no doubts.
-type currentMetadata struct{}
+type currentMetadata struct {
+	onKeepTail func() // may be nil
+}
 
-func (currentMetadata) KeepHead(*replica.Partition, int64) error { return nil }
-func (currentMetadata) KeepTail(*replica.Partition, int64) error { return nil }
-func (currentMetadata) MayRepeat(*replica.Partition, int32) bool { return false }
-func (currentMetadata) Repeated(*replica.Partition)              {}
-func (currentMetadata) Agrees(*replica.Partition)                {}
+func (*currentMetadata) KeepHead(*replica.Partition, int64) error { return nil }
+func (*currentMetadata) MayRepeat(*replica.Partition, int32) bool { return false }
+func (*currentMetadata) Repeated(*replica.Partition)              {}
+func (*currentMetadata) Agrees(*replica.Partition)                {}
+
+func (m *currentMetadata) KeepTail(*replica.Partition, int64) error {
+	if m.onKeepTail != nil {
+		m.onKeepTail()
+	}
+	return nil
+}
 
 func (a *arbiter) GiveWay(context.Context, *replica.Partition, int32) error { return nil }

@@ -2,7 +2,9 @@ package integration_test
 
 import (
 	"strings"
+	"sync/atomic"
 	"testing"
+	"testing/synctest"
 
 	"github.com/twmb/franz-go/pkg/kerr"
 
@@ -29,6 +31,36 @@ func TestTruncatesUntilTheEpochsAgree(t *testing.T) {
 		h.wantLogged("level=WARN", 0)
 		if got := h.arbiter.outdated.Load(); got != 2 {
 			t.Errorf("copies were outdated %d times, want once for each cut that makes room for an older epoch", got)
+		}
+	})
+}
+
+func TestOneFetcherAtATimeCopiesTheTail(t *testing.T) {
+	run(t, func(h *harness) {
+		var copies atomic.Int32
+		slowDisk := make(chan struct{})
+		h.keeper.onKeepTail = func() {
+			copies.Add(1)
+			<-slowDisk
+		}
+		h.fill(2, records(0, 0, 2), records(0, 2, 4))
+		h.follow("a", 1, 5)
+		h.next().reply(part{topic: "a", diverging: diverging(0, 2)})
+		synctest.Wait()
+
+		// The leader changes twice while the first fetcher is copying.
+		for _, epoch := range []int32{6, 7} {
+			h.follow("a", 2, epoch)
+			h.other.next().reply(part{topic: "a", diverging: diverging(0, 2)})
+			synctest.Wait()
+		}
+		if got := copies.Load(); got != 1 {
+			h.t.Errorf("%d fetchers copy the same records at once", got)
+		}
+		close(slowDisk)
+		h.wantOffsets("a", 0, 2, 2)
+		if got := copies.Load(); got != 2 {
+			h.t.Errorf("the tail was copied %d times, want 2: by the first fetcher and by the current one", got)
 		}
 	})
 }
