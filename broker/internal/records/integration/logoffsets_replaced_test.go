@@ -12,6 +12,9 @@ import (
 	"gregor/broker/internal/testkit/kafkatest"
 	"gregor/internal/meta"
 	"gregor/internal/testkit/waittest"
+	"gregor/log/batch"
+	"gregor/log/vfs"
+	"gregor/log/vfs/faultfs"
 )
 
 func TestLeaderThatIsOutOfTouchConfirmsItsEnd(t *testing.T) {
@@ -48,5 +51,38 @@ func TestLeaderThatIsOutOfTouchConfirmsItsEnd(t *testing.T) {
 
 		outOfTouch.Store(false)
 		kafkatest.WantCode(t, "a leader in touch does not ask the metadata", list(7, kafkatest.TimeLatest), nil)
+	})
+}
+
+func TestLeaderThatIsBeingMovedConfirmsItsEnd(t *testing.T) {
+	brokertest.Run(t, func(t testing.TB) {
+		c := brokertest.NewCluster(t, 3).OnZooKeeper()
+		faults := faultfs.New(vfs.OS())
+		c.Configs[1].FS = faults
+		c.StartAll()
+		c.CreateTopic("t", []int32{1, 2})
+		value := kafkatest.Batch(t, batch.None, kafkatest.NewRecord("key", "value", kafkatest.NowMillis()))
+		old := c.WaitForISR("t", 0, 1, 2).Dial()
+		kafkatest.WantCode(t, "the first write", old.Produce("t", 0, value).ErrorCode, nil)
+
+		// Broker 1 takes no further control request before it has created the replica of another topic.
+		slowDisk, entered := make(chan struct{}), make(chan struct{}, 8)
+		defer close(slowDisk)
+		faults.Add(faultfs.Rule{Kind: faultfs.MkdirAll, Path: "slow-0", Block: slowDisk, Entered: entered})
+		c.Brokers[0].Change(brokertest.ToolTopic("slow", `"0":[1]`))
+		<-entered
+
+		move := kmsg.NewPtrAlterPartitionAssignmentsRequest()
+		move.Topics = []kmsg.AlterPartitionAssignmentsRequestTopic{{
+			Topic: "t", Partitions: []kmsg.AlterPartitionAssignmentsRequestTopicPartition{{Replicas: []int32{2}}},
+		}}
+		kafkatest.Do[*kmsg.AlterPartitionAssignmentsResponse](c.Brokers[0].Dial(), 0, move)
+		successor := c.Brokers[2].Dial()
+		waittest.For(t, func() bool { return successor.Produce("t", 0, value).ErrorCode == 0 })
+
+		r := kafkatest.ListOffsetsRequest("t", kafkatest.TimeLatest, 0)
+		if got := kafkatest.Do[*kmsg.ListOffsetsResponse](old, 7, r).Topics[0].Partitions[0]; got.ErrorCode == 0 {
+			t.Errorf("the former leader lists the end %d, although writes up to 2 were acknowledged", got.Offset)
+		}
 	})
 }

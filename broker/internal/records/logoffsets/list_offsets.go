@@ -32,8 +32,8 @@ import (
 //   - With several, a new leader may have a lower high watermark than its predecessor showed. Until it reaches the
 //     start of the leader's epoch, a lookup that depends on the end is OFFSET_NOT_AVAILABLE (KIP-207).
 //     So is a stable end that the next leader might not reach (see stableEndMayFall), and any end while this broker
-//     may have been replaced because its disk hangs or it is in a controlled shutdown, or while it is out of touch
-//     with the ISR and the metadata does not confirm its leadership.
+//     may have been replaced because its disk hangs or it is in a controlled shutdown, or while it is being
+//     moved or out of touch with the ISR, and the metadata does not confirm its leadership.
 //   - If nothing is found, offset, timestamp and epoch are -1 and there is no error.
 //   - A lookup that may need tiered storage runs on another goroutine, and is REQUEST_TIMED_OUT if the store is away.
 

@@ -28,7 +28,9 @@ type Check struct {
 // Confirms reports whether no other broker had taken p over when the request arrived.
 func (c *Check) Confirms(ctx context.Context, p *replica.Partition) bool {
 	lead := p.Leadership()
-	if !lead.Replicated() || !c.OutOfTouch(lead.ISR) {
+	// A planned move may take this broker out of the ISR, and its successor then commits records without it.
+	mayBeReplaced := lead.Replicated() && (p.InTransfer() || c.OutOfTouch(lead.ISR))
+	if !mayBeReplaced {
 		return true
 	}
 	c.mu.Lock()

@@ -14,10 +14,13 @@ func (p *Partition) Acknowledge(end int64) bool {
 		old = p.acknowledged.Load()
 	}
 	// This is read after the store above, so BeginTransfer either sees the write or is seen by it.
-	if ends := p.transferEnds.Load(); ends != nil && time.Now().Before(*ends) {
-		return false
-	}
-	return p.Leadership().IsLeader
+	return !p.InTransfer() && p.Leadership().IsLeader
+}
+
+// InTransfer reports whether the leadership is about to move, or has moved without this broker knowing it yet.
+func (p *Partition) InTransfer() bool {
+	ends := p.transferEnds.Load()
+	return ends != nil && time.Now().Before(*ends)
 }
 
 // BeginTransfer prepares a planned change of leader: Acknowledge reports false for the time d. Once the high watermark
