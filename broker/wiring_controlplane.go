@@ -35,6 +35,7 @@ type controlPlaneParts struct {
 	moves  *automove.Mover              // the same
 
 	informed <-chan struct{}           // see controlapi.Fence.Informed
+	behind   func() bool               // controlapi.Fence.Behind; nil for a single broker
 	compared *clustersettings.Comparer // has the longest retention of the cluster
 }
 

@@ -42,6 +42,7 @@ func (b *instance) startReplication(_ context.Context, s *services) error {
 		return nil // a test plays the controller and the followers
 	}
 	s.controlPlane.informed = fence.Informed()
+	s.controlPlane.behind = fence.Behind
 	b.replicas.SetCatchUp(session.Sync)
 	b.connectController(active, s)
 	repairer := b.newRepairer(session)

@@ -233,6 +233,7 @@ func (b *instance) serveDiscovery(s *services) {
 		Tree:                 b.store.Tree,
 		Peers:                s.controlPlane.peers,
 		Fit:                  func(id int32) bool { return s.replication.heartbeats.Fit(id) },
+		Behind:               func() bool { return s.controlPlane.behind != nil && s.controlPlane.behind() },
 		MaxPartitionsPerPage: b.conf.DescribedPartitions,
 		Gate:                 s.server.turnAway,
 		AutoCreate:           s.controlPlane.topics.AutoCreate,

@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"sync"
 	"sync/atomic"
+	"time"
 
 	"github.com/twmb/franz-go/pkg/kerr"
 
@@ -16,6 +17,10 @@ import (
 // NoBrokerEpoch is the broker epoch in requests of old brokers and tools, which know none.
 const NoBrokerEpoch = -1
 
+// overdueAfter is how long a request may take before the broker counts as behind. It is well below the time for which
+// the creation of a topic waits for a broker.
+const overdueAfter = time.Second
+
 // Fence rejects requests of an outdated controller, and those meant for another registration of this broker. It also
 // keeps an outdated controller's list of brokers out of the cluster cache.
 type Fence struct {
@@ -25,6 +30,7 @@ type Fence struct {
 	brokerEpoch atomic.Int64
 	informed    chan struct{}
 	informOnce  sync.Once
+	overdue     atomic.Int32 // requests in progress for longer than overdueAfter
 
 	mu              sync.Mutex
 	controllerEpoch int32 // the newest seen
@@ -51,6 +57,20 @@ func (f *Fence) Informed() <-chan struct{} { return f.informed }
 
 // SetInformed records that a controller's brokers and topics have been applied.
 func (f *Fence) SetInformed() { f.informOnce.Do(func() { close(f.informed) }) }
+
+// Behind reports whether a controller's request is taking long, as on a slow disk or while the quorum elects a leader.
+// The controller's later changes wait behind it.
+func (f *Fence) Behind() bool { return f.overdue.Load() > 0 }
+
+// beginRequest counts a request as overdue unless end is called in time.
+func (f *Fence) beginRequest() (end func()) {
+	late := time.AfterFunc(overdueAfter, func() { f.overdue.Add(1) })
+	return func() {
+		if !late.Stop() {
+			f.overdue.Add(-1)
+		}
+	}
+}
 
 // SetBrokerEpoch records the epoch of this broker's registration.
 func (f *Fence) SetBrokerEpoch(epoch int64) { f.brokerEpoch.Store(epoch) }

@@ -30,16 +30,19 @@ type handler struct {
 func Routes(replicas *replica.Manager, fence *Fence, logger *slog.Logger) []api.Route {
 	h := &handler{nodeID: replicas.NodeID(), replicas: replicas, fence: fence, logger: logger}
 	return []api.Route{
-		{Key: kmsg.LeaderAndISR, MaxVersion: 7, Handle: respondOrClose(h.handleLeaderAndISR)},
-		{Key: kmsg.StopReplica, MaxVersion: 4, Handle: respondOrClose(h.handleStopReplica)},
-		{Key: kmsg.UpdateMetadata, MaxVersion: 8, Handle: respondOrClose(h.handleUpdateMetadata)},
+		{Key: kmsg.LeaderAndISR, MaxVersion: 7, Handle: respondOrClose(fence, h.handleLeaderAndISR)},
+		{Key: kmsg.StopReplica, MaxVersion: 4, Handle: respondOrClose(fence, h.handleStopReplica)},
+		{Key: kmsg.UpdateMetadata, MaxVersion: 8, Handle: respondOrClose(fence, h.handleUpdateMetadata)},
 	}
 }
 
 // respondOrClose closes the connection if a request cannot be applied yet because ZooKeeper does not answer, or is meant
 // for another broker. That makes controllers repeat it. They, Kafka's too, would take any response as final.
-func respondOrClose[R kmsg.Request](handle func(context.Context, api.Request, R) (kmsg.Response, error)) api.Handler {
+func respondOrClose[R kmsg.Request](
+	fence *Fence, handle func(context.Context, api.Request, R) (kmsg.Response, error),
+) api.Handler {
 	return func(ctx context.Context, req api.Request) wire.Reply {
+		defer fence.beginRequest()()
 		resp, err := handle(ctx, req, req.Body.(R))
 		if err != nil {
 			return wire.Reply{Close: fmt.Sprintf("control request cannot be applied yet: %v", err)}

@@ -2,6 +2,7 @@ package discovery
 
 import (
 	"context"
+	"sync/atomic"
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 
@@ -21,13 +22,18 @@ type Handlers struct {
 	Listeners *listeners.Set
 	Tree      meta.Tree
 	Gate      *turnaway.Gate
-	// Peers reaches the other brokers, and Fit reports whether one works. They are used while clients are turned away.
+	// Behind reports whether this broker is slow to apply the controller's changes.
+	Behind func() bool
+	// Peers reaches the other brokers, and Fit reports whether one works. They are used while this broker is behind, or
+	// turns clients away.
 	Peers cluster.Client
 	Fit   func(broker int32) bool
 	// MaxPartitionsPerPage is max.request.partition.size.limit.
 	MaxPartitionsPerPage int32
 	// AutoCreate creates a missing topic if the client and the broker allow it, or returns the error for the client.
 	AutoCreate func(ctx context.Context, req api.Request, name string, clientAllows bool) error
+
+	askingBehind atomic.Int32 // see maxAskingBehind
 }
 
 // Routes returns the APIs that h serves on every broker.

@@ -25,6 +25,7 @@ import (
 //   - A topic that the client may not describe is left out of all topics, and otherwise denied whether or not it
 //     exists.
 //   - A broker that turns clients away does not name itself as a leader, and does not claim that a topic is missing.
+//   - Such a broker, and one that is behind the controller, adds the topics and partitions that another broker knows.
 func (h *Handlers) handleMetadata(ctx context.Context, req api.Request, r *kmsg.MetadataRequest) kmsg.Response {
 	resp := kmsg.NewPtrMetadataResponse()
 	if err := validate(r); err != nil {
@@ -70,6 +71,11 @@ func (h *Handlers) handleMetadata(ctx context.Context, req api.Request, r *kmsg.
 	}
 	if outdated {
 		h.updateFromOtherBroker(ctx, req, r, live, resp)
+	} else if h.Behind() && !req.FromBroker {
+		defer h.askingBehind.Add(-1)
+		if h.askingBehind.Add(1) <= maxAskingBehind {
+			h.updateFromOtherBroker(ctx, req, r, live, resp)
+		}
 	}
 	return resp
 }

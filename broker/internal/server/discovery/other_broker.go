@@ -13,18 +13,22 @@ import (
 	"gregor/broker/internal/replication/replica"
 )
 
-// otherBrokerWait bounds the request of askOtherBroker.
-const otherBrokerWait = time.Second
+const (
+	// otherBrokerWait bounds the request of askOtherBroker.
+	otherBrokerWait = time.Second
+	// maxAskingBehind is how many requests to a broker that is behind ask another one at a time. A large change of
+	// leaders makes all brokers slow and all clients ask, and must not send them all to the controller.
+	maxAskingBehind = 16
+)
 
-// updateFromOtherBroker adds what a working broker knows to the response of one that turns clients away, and so may
-// not hear from the controller any more.
+// updateFromOtherBroker adds what a working broker knows to the response of one that may lack the controller's changes.
 func (h *Handlers) updateFromOtherBroker(
 	ctx context.Context, req api.Request, r *kmsg.MetadataRequest, live *cluster.Snapshot, resp *kmsg.MetadataResponse,
 ) {
 	question := kmsg.NewPtrMetadataRequest()
 	described := map[string]int{} // indexes into resp.Topics
 	for i, t := range resp.Topics {
-		if len(t.Partitions) > 0 { // the client may describe it
+		if len(t.Partitions) > 0 || t.ErrorCode == kerr.UnknownTopicOrPartition.Code { // the client may describe it
 			question.Topics = append(question.Topics, kmsg.MetadataRequestTopic{Topic: t.Topic})
 			described[*t.Topic] = i
 		}
@@ -35,13 +39,16 @@ func (h *Handlers) updateFromOtherBroker(
 		return
 	}
 	for _, theirs := range h.askOtherBroker(ctx, live, question) {
-		if theirs.Topic == nil {
+		if theirs.Topic == nil || len(theirs.Partitions) == 0 {
 			continue
 		}
-		if i, known := described[*theirs.Topic]; known {
-			updatePartitions(req, r, live, &resp.Topics[i], theirs)
-		} else if req.May(api.Describe, api.Topic(*theirs.Topic)) {
+		switch i, listed := described[*theirs.Topic]; {
+		case !listed && req.May(api.Describe, api.Topic(*theirs.Topic)):
 			resp.Topics = append(resp.Topics, unknownHere(req, r, live, theirs))
+		case listed && len(resp.Topics[i].Partitions) == 0:
+			resp.Topics[i] = unknownHere(req, r, live, theirs)
+		case listed:
+			updatePartitions(req, r, live, &resp.Topics[i], theirs)
 		}
 	}
 }
@@ -65,8 +72,8 @@ func unknownHere(
 func (h *Handlers) askOtherBroker(
 	ctx context.Context, live *cluster.Snapshot, question *kmsg.MetadataRequest,
 ) []kmsg.MetadataResponseTopic {
-	ids := live.IDs()
-	other := slices.IndexFunc(ids, func(id int32) bool { return id != live.Self && h.Fit(id) })
+	ids := append([]int32{live.Controller}, live.IDs()...) // the controller is the first to show a change
+	other := slices.IndexFunc(ids, func(id int32) bool { return id != live.Self && live.IsLive(id) && h.Fit(id) })
 	if other < 0 {
 		return nil
 	}
