@@ -170,6 +170,30 @@ func TestGapFollowsFromHowTheCrashedRunWrote(t *testing.T) {
 	}
 }
 
+func TestNewTopicInheritsNoDoubtFromADeletedOne(t *testing.T) {
+	brokertest.Run(t, func(t testing.TB) {
+		m := startMachine(t)
+		m.Dial().CreateTopic(events, 1, "flush.messages", unsynced)
+		writeEvent(m.Broker, "a")
+
+		// The sync that would take the name out of the file fails, as it does if a deletion closes the log first.
+		failed := make(chan struct{}, 8)
+		repair := m.faults.Add(faultfs.Rule{Kind: faultfs.Sync, Path: "*.log", Err: syscall.EIO, Entered: failed})
+		m.SetTopicConfig(events, "flush.messages", "1")
+		<-failed
+		brokertest.Settle(t)
+		repair()
+		m.DeleteTopic(events)
+
+		m.Dial().CreateTopic(events, 1)
+		writeEvent(m.Broker, "a")
+		m.awaitNoDoubtsFile()
+		m.cutPower()
+		m.start()
+		wantGap(m.Broker, false)
+	})
+}
+
 func TestTopicSyncsUntilTheFileNamesIt(t *testing.T) {
 	brokertest.Run(t, func(t testing.TB) {
 		m := startMachine(t)

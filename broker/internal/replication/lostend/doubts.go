@@ -47,11 +47,12 @@ type doubts struct {
 	wake   log.Signal
 	// allowed are the topics whose logs may leave out syncs. It changes with saving held.
 	allowed atomic.Pointer[topicSet]
-	failing atomic.Bool // the last update has failed
+	// unsynced are the topics that the file must name. It too changes with saving held.
+	unsynced atomic.Pointer[topicSet]
+	failing  atomic.Bool // the last update has failed
 
-	saving   sync.Mutex
-	unsynced topicSet // the topics that the file must name
-	saved    []byte   // nil if there is no file, and empty if its content is not known
+	saving sync.Mutex
+	saved  []byte // nil if there is no file, and empty if its content is not known
 
 	mu  sync.Mutex
 	all map[logdir.TopicPartition]doubt
@@ -65,6 +66,7 @@ func openDoubts(c Config) *doubts {
 	d := &doubts{config: c, wake: make(log.Signal, 1), saved: c.LastRun.content}
 	d.all = findDoubts(c, c.LastRun.unsyncedTopics(d.configured()))
 	d.allowed.Store(&topicSet{})
+	d.unsynced.Store(&topicSet{})
 	c.Replicas.SyncUnless(func(topic string) bool { return d.allowed.Load().has(topic) })
 	d.updateOrRetry()
 	return d
@@ -148,8 +150,11 @@ func (d *doubts) notice(t *replica.Topic) {
 	switch {
 	case d.awaitsFile(t) && len(*d.allowed.Load()) < fewTopics:
 		d.updateOrRetry() // the change takes effect before its request is answered
-	case isUnsynced(t) != d.allowed.Load().has(t.Name):
-		d.wake.Wake() // the job names many topics in one write, and has the time to sync what a topic has written
+	case d.awaitsFile(t):
+		d.wake.Wake() // the job names many topics in one write
+	case !isUnsynced(t) && d.unsynced.Load().has(t.Name):
+		// The job has the time to sync what the topic has written. The name may also be left over from a deleted topic.
+		d.wake.Wake()
 	}
 }
 
@@ -189,7 +194,7 @@ func (d *doubts) update(wanted func() topicSet) error {
 	defer d.saving.Unlock()
 	topics := wanted()
 	d.allow(d.allowed.Load().intersect(topics))
-	d.unsynced = d.syncAllBut(topics)
+	d.unsynced.Store(new(d.syncAllBut(topics)))
 	err := d.save()
 	d.failing.Store(err != nil)
 	if err != nil {
@@ -204,8 +209,8 @@ func (d *doubts) update(wanted func() topicSet) error {
 
 // allow changes which logs leave out syncs. The caller holds saving.
 func (d *doubts) allow(topics topicSet) {
-	if invariants.Enabled && !maps.Equal(topics.intersect(d.unsynced), topics) {
-		invariants.Failf("the topics %v leave out syncs, but %s names only %v", topics, DoubtsFile, d.unsynced)
+	if named := *d.unsynced.Load(); invariants.Enabled && !maps.Equal(topics.intersect(named), topics) {
+		invariants.Failf("the topics %v leave out syncs, but %s names only %v", topics, DoubtsFile, named)
 	}
 	before := *d.allowed.Swap(&topics)
 	if !maps.Equal(before, topics) {
@@ -216,12 +221,12 @@ func (d *doubts) allow(topics topicSet) {
 // syncAllBut syncs the logs that no longer leave out syncs. It returns topics, and those for which that has failed. The
 // caller holds saving.
 func (d *doubts) syncAllBut(topics topicSet) topicSet {
-	unsynced := maps.Clone(topics)
-	if maps.Equal(d.unsynced.intersect(topics), d.unsynced) {
+	before, unsynced := *d.unsynced.Load(), maps.Clone(topics)
+	if maps.Equal(before.intersect(topics), before) {
 		return unsynced
 	}
 	for _, p := range d.config.Dirs.Unsorted() {
-		if name := p.ID().Topic; d.unsynced.has(name) && !topics.has(name) && !syncRecords(p.Log()) {
+		if name := p.ID().Topic; before.has(name) && !topics.has(name) && !syncRecords(p.Log()) {
 			unsynced.put(name, true)
 		}
 	}
@@ -261,8 +266,8 @@ func (d *doubts) save() error {
 
 // note returns what the file must say. The caller holds saving.
 func (d *doubts) note() doubtsNote {
-	note := doubtsNote{Unsynced: d.unsynced, Doubts: map[string]map[int32]doubt{}}
-	if len(d.unsynced) > 0 {
+	note := doubtsNote{Unsynced: *d.unsynced.Load(), Doubts: map[string]map[int32]doubt{}}
+	if len(note.Unsynced) > 0 {
 		note.Boot = cmp.Or(d.config.BootID(), unknownBoot) // which equals no later boot id
 	}
 	d.mu.Lock()
