@@ -1,6 +1,7 @@
 package offline_test
 
 import (
+	"fmt"
 	"os"
 	"path/filepath"
 	"testing"
@@ -8,6 +9,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"gregor/broker"
+	"gregor/broker/internal/replication/lostend"
 	"gregor/broker/internal/testkit/brokertest"
 	"gregor/broker/internal/testkit/kafkatest"
 	"gregor/internal/config/systemtopic"
@@ -35,6 +37,37 @@ func TestOldCopyOfAPartitionCatchesUpFromTheBucket(t *testing.T) {
 		b.Stop()
 		putBack()
 		s.want("records", s.values(s.start(dir), "t"), "[a b]")
+	})
+}
+
+func TestLogThatHasLostItsGapCatchesUpFromTheBucket(t *testing.T) {
+	brokertest.Run(t, func(t testing.TB) {
+		s, dir := newContinuousSite(t), t.TempDir()
+		boots := 0
+		boot := func() *brokertest.Broker {
+			boots++
+			b, id := brokertest.New(t, broker.Config{}, dir, s.settings()...), fmt.Sprint(boots)
+			brokertest.Replace(b, func(c lostend.Config) lostend.Config {
+				c.BootID = func() string { return id }
+				return c
+			})
+			return b.MustStart()
+		}
+		b := boot()
+		b.Dial().CreateTopic("t", 1, "flush.messages", "1000")
+		s.put(b, "t", "a")
+		s.awaitBackup()
+		b.Kill()
+		putBack := s.snapshot(filepath.Join(dir, "t-0"))
+
+		// The first power cut makes the log skip offsets. The second takes that gap, and the record after it.
+		b = boot()
+		s.put(b, "t", "b")
+		s.awaitBackup()
+		b.Kill()
+		putBack()
+		s.must(os.Remove(filepath.Join(dir, "gregor-sync-points"))) // it is not synced either
+		s.want("records", s.values(boot(), "t"), "[a b]")
 	})
 }
 

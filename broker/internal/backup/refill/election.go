@@ -23,6 +23,7 @@ import (
 	"gregor/log"
 	"gregor/log/batch"
 	"gregor/log/logdir"
+	"gregor/log/skipped"
 )
 
 // elected is a replica whose leadership waits until done is called.
@@ -173,15 +174,22 @@ func extend(ctx context.Context, s source, t target, p *seed.Plan) error {
 	if len(last) == 0 || len(stored) == 0 {
 		return errNoPrefix
 	}
-	found := false
+	found, skips := false, false
 	write := func(batches []byte) error {
 		for len(batches) > 0 {
 			e, err := batch.ReadEntry(batches)
+			if err != nil {
+				return err
+			}
+			// Offsets that were skipped after a loss are no such sign. Only the second batch of a long range leaves a hole.
+			continues := skips
+			skips = e.Size == batch.HeaderSize && skipped.FillsSegment(batch.HeaderSize, e.LastOffset-e.BaseOffset+1, skips)
+			leavesHole := e.BaseOffset != t.log.EndOffset() && !(skips && continues)
+			compacted := leavesHole || (!skips && extents.LacksRecords(e, batches))
 			switch {
-			case err != nil:
 			case e.LastOffset < end:
 				found = bytes.Equal(batches[:e.Size], last)
-			case !found || e.BaseOffset != t.log.EndOffset() || extents.LacksRecords(e, batches):
+			case !found || compacted:
 				err = errNoPrefix
 			default:
 				_, err = t.follower.Append(batches[:e.Size], log.CopyOptions{})
