@@ -193,6 +193,7 @@ func (r *run) noteEnd(n *node) {
 
 // noteStart is called before a process starts. Only now is it known whether the machine has restarted.
 func (r *run) noteStart(n *node) {
+	r.machines.Store(n.name(), &node{id: n.id, dir: n.dir, logDirs: n.logDirs, disk: n.disk})
 	if n.down == nil {
 		return
 	}
@@ -258,4 +259,9 @@ func (r *drawnRun) healIncidents() {
 		r.responses.Repair()
 	}
 	r.incidents.heal(time.Now().Add(calmDelay+max(0, time.Until(r.lingersUntil), time.Until(r.scrubbedAt))), lasting)
+}
+
+// hasHadFaultLately reports whether an incident on some node still has an effect.
+func (r *drawnRun) hasHadFaultLately() bool {
+	return r.incidents.find(func(i *incident) bool { return i.node != "" && i.isPresent() }) != nil
 }

@@ -133,6 +133,8 @@ type run struct {
 	agreedUpTo map[string]int64
 	// startedAt has when the last complete start of each node began, by its name.
 	startedAt sync.Map
+	// machines has a copy of each node with the disk of its last process, by its name, for other goroutines.
+	machines sync.Map
 }
 
 func newWorld(o Options) *world {

@@ -40,7 +40,7 @@ func symptoms() (all []symptom) {
 	}
 	failures(byOutage, context.DeadlineExceeded.Error(), os.ErrDeadlineExceeded.Error(), syscall.ECONNREFUSED.Error(),
 		kerr.NotLeaderForPartition.Message, kerr.NotEnoughReplicas.Message,
-		"no connection", "the cluster's quorum has no majority", "did not answer", "session has ended")
+		"no connection", "the cluster's quorum has no majority", "the quorum's log", "did not answer", "session has ended")
 	failures(byDiskError, syscall.EIO.Error())
 	failures(byFullDisk, syscall.ENOSPC.Error())
 	failures(byDiskError|byFullDisk, "after a storage failure", "which is offline")
@@ -55,6 +55,7 @@ const (
 		delayed records may go to other partitions`
 
 	ofAnOutage = `broker does not respond to heartbeats; broker is down; broker responds, but cannot reach this one;
+		cannot reach the broker; the metadata cannot be told of trims;
 		broker did not answer; broker failed with partitions; broker refused a change; broker refuses what the controller;
 		broker cannot do what the controller says; broker does not say where its logs end; broker cannot store records;
 		broker N cannot store records; broker N keeps pausing; broker cannot use its replicas; connection ended;

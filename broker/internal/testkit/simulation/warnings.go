@@ -54,7 +54,9 @@ func (w warning) is(kinds ...string) bool {
 }
 
 // failsWith reports whether the error of a warning wraps one with that text. Some call that field "reason".
-func (w warning) failsWith(text string) bool { return strings.Contains(cmp.Or(w["error"], w["reason"]), text) }
+func (w warning) failsWith(text string) bool {
+	return strings.Contains(cmp.Or(w["error"], w["reason"]), text)
+}
 
 // partition returns a name such as "a-0", which some warnings have in two fields.
 func (w warning) partition() string {
@@ -88,6 +90,9 @@ func (r *drawnRun) checkWarning(line string) {
 	w := parseWarning(line)
 	r.actOn(w)
 	if w.is("unclean leader election") && !r.check(r.checkElection(w, w.is("unclean leader election;"))) {
+		return
+	}
+	if w.is("logs cannot be compacted") && w.failsWith(waitsForRoom) && !r.check(r.checkWaitForRoom(w)) {
 		return
 	}
 	if !r.isSymptom(w) && !r.isExcused(w) {
@@ -169,7 +174,7 @@ func (r *drawnRun) isExcused(w warning) bool {
 		return excuses(movedReplicaGone, true)
 	case w.is("objects in the remote store cannot be checked") && w.failsWith(systemtopic.RemoteMetadata):
 		return excuses(remoteMetadataAway, causes&byOutage != 0)
-	case w.failsWith("it waits for room"):
+	case w.failsWith(waitsForRoom):
 		return excuses(jobWithoutRoom, r.draw.isTight())
 	case w.failsWith(syscall.ECONNRESET.Error()):
 		// A machine that loses its power closes no connection. An idle one fails when it is next used.
@@ -179,6 +184,9 @@ func (r *drawnRun) isExcused(w warning) bool {
 	}
 	return false
 }
+
+// waitsForRoom is the error of a job that does not fit on a disk.
+const waitsForRoom = "it waits for room"
 
 // refusedClient is the kind of warning whose field "reason" says why a client is refused.
 const refusedClient = "client keeps being refused"

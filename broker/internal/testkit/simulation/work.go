@@ -3,7 +3,9 @@ package simulation
 import (
 	"errors"
 	"fmt"
+	"io/fs"
 	"math"
+	"path/filepath"
 	"slices"
 	"strconv"
 	"strings"
@@ -166,8 +168,7 @@ func (p policy) replaced(segments []storedSegment, room int64) *entry {
 				witness = record.entry
 			}
 		}
-		// A copy may use the reserve of the disk only if it frees as much as it takes.
-		if witness != nil && kept <= room && (2*kept <= s.bytes || kept <= room/4) {
+		if witness != nil && fits(kept, s.bytes, room) {
 			return witness
 		}
 	}
@@ -251,6 +252,59 @@ func (r *drawnRun) awaitWork(owed []owedWork, situation string) {
 		}
 		return
 	}
+}
+
+// checkWaitForRoom requires that a compaction which says that it waits has a segment whose copy may not fit.
+func (r *drawnRun) checkWaitForRoom(w warning) error {
+	h := r.historyOf(w.partition())
+	machine, isKnown := r.machines.Load(w["on"])
+	if h == nil || !isKnown || r.hasHadFaultLately() {
+		return nil // a fault, or a replica that catches up after it, may have taken the room
+	}
+	n := machine.(*node)
+	segments, room := h.readSegments(n), r.roomBeside(n, h)
+	if len(segments) < 2 || n.hasOtherCopies() {
+		return nil
+	}
+	h.mu.Lock()
+	defer h.mu.Unlock()
+	for _, s := range segments[:len(segments)-1] {
+		// The records that replace others may not be due yet, unless they are in the same segment.
+		kept, sizes := s.bytes, map[string]int64{}
+		for _, record := range s.records {
+			if record.visibility == visible {
+				kept -= sizes[record.key]
+				sizes[record.key] = record.valueBytes + recordOverhead
+			}
+		}
+		if !fits(kept, s.bytes, room) {
+			return nil
+		}
+		room -= kept // it may have planned to merge them
+	}
+	return fmt.Errorf("%w: compaction of %s waits on %s, although all its copies fit", ErrWorkUndone, h.name, n.name())
+}
+
+// fits reports whether a segment can be copied in that much room, which includes the reserve of the disk. A copy may use
+// the reserve if it frees as much as it takes.
+func fits(copied, original, room int64) bool {
+	return copied <= room && (2*copied <= original || copied <= room/8)
+}
+
+// hasOtherCopies reports whether a job is writing a copy on the node, for which it has been promised room.
+func (n *node) hasOtherCopies() bool {
+	isCopy := func(name string) bool {
+		return isPassing(name) && !strings.HasSuffix(name, ".deleted") && !strings.HasSuffix(name, "-delete")
+	}
+	for _, logDir := range n.logDirs {
+		for _, dir := range n.directories() {
+			entries, _ := n.disk.stored.List(filepath.Join(logDir, dir)) // it may be a file, or in the other log directory
+			if isCopy(dir) || slices.ContainsFunc(entries, func(e fs.DirEntry) bool { return isCopy(e.Name()) }) {
+				return true
+			}
+		}
+	}
+	return false
 }
 
 func (r *drawnRun) isWhole() bool {
