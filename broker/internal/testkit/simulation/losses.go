@@ -114,16 +114,21 @@ func (r *drawnRun) couldLead(node string, h *history) bool {
 // mayHaveShortened reports whether one of some causes has hit a replica of a partition in this round, and no other
 // replica is sure to have kept running.
 func (r *drawnRun) mayHaveShortened(t *drawnTopic, h *history, causes cause) bool {
+	// A broker cannot tell a log that it has yet to create from one that it has lost.
+	isNew := h.index >= t.partitions && h.setbacksSoFar().judged == 0
 	open := r.incidents.find((*incident).isOpen)
 	faults, nodes, isHit := 0, map[string]bool{}, false
 	for _, i := range open {
 		if i.injected {
 			faults++
 		}
+		if i.causes&byDiskError != 0 {
+			faults++ // a leader that cannot read drops its followers before its machine is restarted
+		}
 		if i.node != "" {
 			nodes[i.node] = true
 		}
-		isHit = isHit || (i.causes&causes != 0 && slices.Contains(i.replicas, h.partition.String()))
+		isHit = isHit || (i.causes&causes != 0 && (isNew || slices.Contains(i.replicas, h.partition.String())))
 	}
 	// A follower on a tight disk can leave the ISR without a fault.
 	isAlone := faults <= 1 && len(nodes) == 1 && t.replicas > 1 && !r.draw.isTight()

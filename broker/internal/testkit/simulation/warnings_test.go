@@ -17,7 +17,7 @@ func newJudgedRun(t *testing.T, settings map[string]string, had ...incident) *dr
 	w := newWorld(Options{})
 	t.Cleanup(func() { w.fail(nil) })
 	r := &drawnRun{run: &run{world: w}, draw: &draw{}, symptoms: symptoms(), watermarks: &watermarks{space: w.space, stop: 97}}
-	topic := &drawnTopic{topicDraw: topicDraw{name: "a", replicas: 2}, allowed: newAllowances(r.watermarks, settings)}
+	topic := &drawnTopic{topicDraw: topicDraw{name: "a", partitions: 1, replicas: 2}, allowed: newAllowances(r.watermarks, settings)}
 	topic.all = []*history{{partition: &partition{topic: "a"}, allowed: topic.allowed}}
 	r.live = []*drawnTopic{topic}
 	for _, i := range had {

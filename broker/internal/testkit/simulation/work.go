@@ -130,9 +130,9 @@ func (p policy) expired(segments []storedSegment, isWritten bool) (witness *entr
 	return witness
 }
 
-// replaced returns a record that compaction must remove, and whose segment can be copied in that much room, or nil.
+// replaced returns a record that compaction must remove, or nil. It requires that each copy fits in that much room.
 // The lock of their history must be held.
-func (p policy) replaced(segments []storedSegment, room int64) *entry {
+func (p policy) replaced(segments []storedSegment, room int64) (witness *entry) {
 	if len(segments) == 0 {
 		return nil
 	}
@@ -156,7 +156,6 @@ func (p policy) replaced(segments []storedSegment, room int64) *entry {
 	}
 	isDirty := float64(dirty) > p.dirtyRatio*float64(total)
 	for _, s := range segments {
-		var witness *entry
 		kept := s.bytes
 		for _, record := range s.records {
 			later := last[record.key]
@@ -168,11 +167,11 @@ func (p policy) replaced(segments []storedSegment, room int64) *entry {
 				witness = record.entry
 			}
 		}
-		if witness != nil && fits(kept, s.bytes, room) {
-			return witness
+		if kept < s.bytes && !fits(kept, s.bytes, room) {
+			return nil // the manual gives no time for a log that lacks room
 		}
 	}
-	return nil
+	return witness
 }
 
 // owedWork is a record that must leave a replica.
@@ -188,11 +187,13 @@ type owedWork struct {
 func (r *drawnRun) findOwedWork(isFull bool) (owed []owedWork) {
 	for _, t := range r.live {
 		p, err := r.policyOf(t.name)
-		// Retention waits for deliveries, which wait like producers. A tiered log has its older segments elsewhere.
-		if err != nil || (isFull && t.settings[deliverTo] != "") {
+		// Retention waits for deliveries, which wait like producers.
+		delivers := t.settings[deliverTo] != ""
+		if err != nil || (isFull && delivers) {
 			continue
 		}
-		if t.allowed.tiered {
+		// Only the leader can apply the limit then, and the segments of its followers begin elsewhere.
+		if t.allowed.tiered || delivers {
 			p.retentionBytes = never
 		}
 		for _, h := range t.histories() {
