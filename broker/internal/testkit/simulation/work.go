@@ -269,25 +269,33 @@ func (r *drawnRun) checkWaitForRoom(w warning) error {
 	}
 	h.mu.Lock()
 	defer h.mu.Unlock()
-	for _, s := range segments[:len(segments)-1] {
-		// The records that replace others may not be due yet, unless they are in the same segment.
-		kept, sizes := s.bytes, map[string]int64{}
-		for _, record := range s.records {
-			if record.visibility == visible {
-				kept -= sizes[record.key]
-				sizes[record.key] = record.valueBytes + recordOverhead
-			}
-		}
-		if !fits(kept, s.bytes, room) {
-			return nil
-		}
-		room -= kept // it may have planned to merge them
+	// It may have planned to merge the closed segments, or only some of them may be due.
+	closed := segments[:len(segments)-1]
+	isTooLarge := func(s storedSegment) bool { return !fitsAlone(room, s) }
+	if !fitsAlone(room, closed...) || slices.ContainsFunc(closed, isTooLarge) {
+		return nil
 	}
 	return fmt.Errorf("%w: compaction of %s waits on %s, although all its copies fit", ErrWorkUndone, h.name, n.name())
 }
 
-// fits reports whether a segment can be copied in that much room, which includes the reserve of the disk. A copy may use
-// the reserve if it frees as much as it takes.
+// fitsAlone reports whether segments can be compacted in that much room, if no later record replaces one of theirs.
+func fitsAlone(room int64, segments ...storedSegment) bool {
+	var total, replaced int64
+	sizes := map[string]int64{}
+	for _, s := range segments {
+		total += s.bytes
+		for _, record := range s.records {
+			if record.visibility == visible {
+				replaced += sizes[record.key]
+				sizes[record.key] = record.valueBytes + recordOverhead
+			}
+		}
+	}
+	return fits(total-replaced, total, room)
+}
+
+// fits reports whether a segment can be copied in that much room, which includes the reserve of the disk. A copy may
+// use the reserve if it frees as much as it takes.
 func fits(copied, original, room int64) bool {
 	return copied <= room && (2*copied <= original || copied <= room/8)
 }
