@@ -50,7 +50,7 @@ type consumer struct {
 	received map[*entry]bool
 	newest   map[*history]time.Time // when the newest record that it has received was sent
 	lastErr  error
-	// positions has an offset that the client has reached in each partition. It may be further, behind markers or a gap.
+	// positions has an offset that the client has reached in each partition. It may since have passed a gap.
 	positions    map[int32]int64
 	jumps        map[*history][]jump
 	outOfRangeAt time.Time

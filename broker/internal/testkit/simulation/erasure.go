@@ -33,7 +33,8 @@ type erasedRecord struct {
 	deleted bool // with its topic, rather than by a trim
 }
 
-// awaitErased searches every disk and the store for the records of deleted topics and for trimmed ones. It needs a whole cluster.
+// awaitErased searches every disk and the store for the records of deleted topics and for trimmed ones. It needs a
+// whole cluster.
 func (r *drawnRun) awaitErased() {
 	erased := r.erasedRecords()
 	for began := time.Now(); len(erased) > 0; {

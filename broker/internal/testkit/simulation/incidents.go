@@ -44,7 +44,7 @@ const (
 	localCauses = byCrash | byPowerCut | byStall | byDiskError | byFullDisk | byDamage
 )
 
-// incident is a fault, or a time in which a node was down. It explains only what concerns its node, and only for a time.
+// incident is a fault, or a time in which a node was down. It explains what concerns its node, for a time.
 type incident struct {
 	causes cause
 	node   string // empty if it concerns all
