@@ -8,11 +8,17 @@ const compatibilityKey = "compatibility"
 
 // planLevel plans the compatibility level that an entry declares.
 func (p *schemaPlanner) planLevel(ctx context.Context, v version) error {
+	if v.level == "" {
+		return nil
+	}
+	if err := p.readRules(ctx, v.Subject); err != nil {
+		return err
+	}
 	if v.level == resetValue {
 		return p.planLevelReset(ctx, v)
 	}
 	s := p.subjects[v.Subject]
-	if v.level == "" || v.level == s.level || p.skipsReadOnly(v, compatibilityKey, s.level, v.level) {
+	if v.level == s.level || p.skipsReadOnly(v, compatibilityKey, s.level, v.level) {
 		return nil
 	}
 	p.add(v.place, Change{Kind: "schema", Name: v.Subject, Key: compatibilityKey, Old: s.level, New: v.level})

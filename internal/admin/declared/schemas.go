@@ -30,18 +30,24 @@ type schemaPlanner struct {
 }
 
 type subject struct {
-	level    string
+	*rules // nil before readRules
+
 	newLevel bool
-	hasLevel bool // the file declares it
-	writable bool
+	hasLevel bool                        // the file declares it
 	versions []int                       // stored and planned
-	highest  int                         // of all versions, also deleted ones
 	planned  map[int]schemaclient.Schema // by the numbers that they are expected to get
 	assigned map[int]int                 // the numbers that they have got instead
 	numbers  map[int]int                 // the versions of the entries, by the numbers that the file gives them
 	declared int                         // the version of the latest entry in the file so far
 	entries  int                         // how many the file has
 	older    int                         // how many of the next entries precede one that is registered
+}
+
+// rules decide whether a subject takes another version, and under which number.
+type rules struct {
+	level    string
+	writable bool
+	highest  int // of all versions, also deleted ones
 }
 
 func (p *Plan) planSchemas(ctx context.Context) error {
@@ -76,23 +82,31 @@ func (v version) failure(err error) error {
 }
 
 func (p *schemaPlanner) readSubject(ctx context.Context, name string) (*subject, error) {
-	level, mode, err := p.registry.Settings(ctx, name)
-	if err != nil {
-		return nil, err
-	}
-	s := &subject{
-		level: level, writable: mode == "READWRITE",
-		planned: map[int]schemaclient.Schema{}, assigned: map[int]int{}, numbers: map[int]int{},
-	}
-	if s.versions, err = p.registry.SubjectVersions(ctx, name); err != nil && !schemaclient.Missing(err) {
-		return nil, err
-	}
-	all, err := p.registry.SubjectVersions(sr.WithParams(ctx, sr.ShowDeleted), name)
+	versions, err := p.registry.SubjectVersions(ctx, name)
 	if err != nil && !schemaclient.Missing(err) {
 		return nil, err
 	}
-	s.highest = slices.Max(append(all, 0))
-	return s, nil
+	return &subject{
+		versions: versions, planned: map[int]schemaclient.Schema{}, assigned: map[int]int{}, numbers: map[int]int{},
+	}, nil
+}
+
+// readRules reads what only a change of a subject needs. Most subjects of a file do not change.
+func (p *schemaPlanner) readRules(ctx context.Context, name string) error {
+	s := p.subjects[name]
+	if s.rules != nil {
+		return nil
+	}
+	level, mode, err := p.registry.Settings(ctx, name)
+	if err != nil {
+		return err
+	}
+	all, err := p.registry.SubjectVersions(sr.WithParams(ctx, sr.ShowDeleted), name)
+	if err != nil && !schemaclient.Missing(err) {
+		return err
+	}
+	s.rules = &rules{level: level, writable: mode == "READWRITE", highest: slices.Max(append(all, 0))}
+	return nil
 }
 
 func (p *schemaPlanner) planSubject(ctx context.Context, v version) (err error) {
@@ -145,6 +159,9 @@ func (p *schemaPlanner) planVersion(ctx context.Context, v version) error {
 		p.unchangeable(v.place, Drift{Kind: "schema", Name: v.Subject, Key: "schema", File: v.Text})
 		p.warnf(v.place, "this schema is skipped, because subject %q has a later version; remove the entry", v.Subject)
 		return nil
+	}
+	if err := p.readRules(ctx, v.Subject); err != nil {
+		return err
 	}
 	if p.skipsReadOnly(v, "schema", "", v.Text) {
 		return nil
