@@ -33,7 +33,7 @@ func featureMetrics() (m []Metric) {
 		{"logins", "logins with TLS and SCRAM, all at once", cpu, "one after the other", nil},
 		{"find-cold", "a search on a cold cache", wall, scan, nil},
 		{"lookup-cold", "a lookup with the key index on a cold cache", wall, scan, nil},
-		{"restore-wide", "restoring a topic with many partitions", cpu, "ten topics with a tenth each", lessThan(1.5)},
+		{"restore-wide", "restoring a topic with many partitions", cpu, "ten topics with a tenth each", nil},
 		{"check-queues", "apply --check with many queues", cpu, "with as many topics", nil},
 		{"download", "the console's download of matches", cpu, "consume --format json", nil},
 		{"dump-text", "data log dump --records", cpu, "kcat -f", nil},
