@@ -30,6 +30,7 @@ type setbacks struct {
 	// controller has held one.
 	requested, elected bool
 	elections          int
+	lastElection       time.Time
 	// inRound has the causes of a loss that the last audit has found, and inRun those of all audits.
 	inRound, inRun risk
 	// judged counts the entries that have been searched for gaps.
@@ -68,6 +69,7 @@ func (r *drawnRun) checkElection(w warning, confirmed bool) error {
 	h.mu.Lock()
 	h.setbacks.elected = true
 	h.setbacks.elections++
+	h.setbacks.lastElection = time.Now()
 	requested := h.setbacks.requested
 	h.mu.Unlock()
 	if !confirmed {

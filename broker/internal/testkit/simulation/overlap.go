@@ -459,6 +459,10 @@ func cutting(hosts ...string) func(*drawnRun, *node) func() {
 	return func(r *drawnRun, n *node) func() {
 		others := slices.Concat(names(r.nodes), hosts)
 		r.responses.Separate(n.id)
+		// The end of one cut repairs a link of the other, so any node can be left with a broken one.
+		if slices.ContainsFunc(r.active, func(f activeFault) bool { return f.name == "isolation" || f.name == "cut-from-peers" }) {
+			r.responses.Separate(r.nodeIDs()...)
+		}
 		r.network.Cut(n.name(), others...)
 		return func() { r.network.Repair(n.name(), others...) }
 	}

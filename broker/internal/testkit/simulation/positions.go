@@ -111,9 +111,6 @@ func (c *consumer) checkMissed(h *history) error {
 	if h.mayHaveDeletedFrom(position) {
 		return nil
 	}
-	if c.run.journal.excuses(staleLeader, c.run.incidents.present("")&(byLink|byStall) != 0) {
-		return nil
-	}
 	return fmt.Errorf("%w: %s at offset %d of %s%s", ErrNeedlessReset, c, position, h.name, afterRisk(h))
 }
 

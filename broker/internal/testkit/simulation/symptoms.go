@@ -40,7 +40,8 @@ func symptoms() (all []symptom) {
 	}
 	failures(byOutage, context.DeadlineExceeded.Error(), os.ErrDeadlineExceeded.Error(), syscall.ECONNREFUSED.Error(),
 		kerr.NotLeaderForPartition.Message, kerr.NotEnoughReplicas.Message,
-		"no connection", "the cluster's quorum has no majority", "the quorum's log", "did not answer", "session has ended")
+		"no connection", "the cluster's quorum has no majority", "the quorum's log", "the quorum's leader",
+		"did not answer", "session has ended")
 	failures(byDiskError, syscall.EIO.Error())
 	failures(byFullDisk, syscall.ENOSPC.Error())
 	failures(byDiskError|byFullDisk, "after a storage failure", "which is offline")
