@@ -71,6 +71,31 @@ func TestLogThatHasLostItsGapCatchesUpFromTheBucket(t *testing.T) {
 	})
 }
 
+func TestLogWithoutRecordsCatchesUpFromTheBucket(t *testing.T) {
+	brokertest.Run(t, func(t testing.TB) {
+		s, dir := newContinuousSite(t), t.TempDir()
+		boot := func() *brokertest.Broker {
+			return brokertest.New(t, broker.Config{}, dir, s.settings()...).MustStart()
+		}
+		b := boot()
+		b.Dial().CreateTopic("t", 1, "flush.messages", "1000")
+		s.put(b, "t", "a")
+		trimmed := kafkatest.Do[*kmsg.DeleteRecordsResponse](b.Dial(), 2, kafkatest.DeleteRecordsRequest("t", 0, 1))
+		s.want("log start", trimmed.Topics[0].Partitions[0].LowWatermark, "1")
+		b.Kill()
+		putBack := s.snapshot(filepath.Join(dir, "t-0"))
+
+		// A power cut takes all that was written since the log has become empty.
+		b = boot()
+		s.put(b, "t", "b")
+		s.awaitBackup()
+		b.Kill()
+		putBack()
+		s.must(os.Remove(filepath.Join(dir, "gregor-sync-points"))) // it is not synced either
+		s.want("records", s.values(boot(), "t"), "[b]")
+	})
+}
+
 func TestOldCopyOfADirectoryCatchesUpFromTheBucket(t *testing.T) {
 	brokertest.Run(t, func(t testing.TB) {
 		s := newContinuousSite(t)

@@ -171,24 +171,27 @@ func extend(ctx context.Context, s source, t target, p *seed.Plan) error {
 	slice, _ := t.log.Fetch(log.FetchRequest{Offset: end - 1, Limit: log.ToLogEnd, MinOne: true})
 	last, _ := slice.Detach()
 	stored := p.Extents(end - 1)
-	if len(last) == 0 || len(stored) == 0 {
+	// Retention or a trim may have left no batch that could differ.
+	isEmpty := end > 0 && end == t.log.StartOffset()
+	if (len(last) == 0 && !isEmpty) || len(stored) == 0 {
 		return errNoPrefix
 	}
-	found, skips := false, false
+	found, skips := isEmpty, false
 	write := func(batches []byte) error {
 		for len(batches) > 0 {
 			e, err := batch.ReadEntry(batches)
 			if err != nil {
 				return err
 			}
-			// Offsets that were skipped after a loss are no such sign. Only the second batch of a long range leaves a hole.
+			// Offsets that were skipped after a loss are no such sign. Only the second batch of a long range leaves a
+			// hole.
 			continues := skips
 			skips = e.Size == batch.HeaderSize && skipped.FillsSegment(batch.HeaderSize, e.LastOffset-e.BaseOffset+1, skips)
 			leavesHole := e.BaseOffset != t.log.EndOffset() && !(skips && continues)
 			compacted := leavesHole || (!skips && extents.LacksRecords(e, batches))
 			switch {
 			case e.LastOffset < end:
-				found = bytes.Equal(batches[:e.Size], last)
+				found = isEmpty || bytes.Equal(batches[:e.Size], last)
 			case !found || compacted:
 				err = errNoPrefix
 			default:
