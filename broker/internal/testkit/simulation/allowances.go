@@ -69,6 +69,7 @@ type allowances struct {
 	delay          time.Duration
 	unclean        bool // the controller may hold unclean elections by itself
 	unsynced       bool // records are acknowledged before they are synced
+	onlyDeleted    bool // its cleanup.policy has been just delete
 	keepsFiles     bool // deleted files stay for longer than by default
 	// risks are the causes for which records may have been lost since the last audit, and everAtRisk says that there
 	// has been one.
@@ -82,8 +83,10 @@ type risk uint8
 const (
 	ofUncleanElection risk = 1 << iota
 	ofUnsyncedWrites
-	// ofUnknownEnd is damage that leaves a replica in doubt of its end. It explains a gap, but no missing record.
+	// ofUnknownEnd is damage or the recovery of a quorum, which leaves a replica in doubt of its end. It explains a
+	// gap, but no missing record.
 	ofUnknownEnd
+	ofRestore
 )
 
 func newAllowances(w *watermarks, settings map[string]string) *allowances {
@@ -113,6 +116,8 @@ func (a *allowances) note(key, value string) {
 		a.segmentBytes = min(a.segmentBytes, number)
 	case key == deliverAfter:
 		a.delay = min(a.delay, time.Duration(number)*time.Millisecond)
+	case key == cleanupPolicy && value == "delete":
+		a.onlyDeleted = true
 	case key == flushMessages && number > 1:
 		a.unsynced = true
 	case key == uncleanElection && value == "true":
@@ -126,8 +131,8 @@ func (a *allowances) note(key, value string) {
 func (a *allowances) deletes(sent time.Time, bytesSince int64) bool {
 	a.mu.Lock()
 	expired := time.Since(sent.Truncate(time.Millisecond))+a.clockError >= a.retention || bytesSince >= a.retentionBytes
+	spared := (a.compacted && !a.onlyDeleted) || a.tiered
 	a.mu.Unlock()
-	spared := a.compacted || a.tiered
 	return (a.deleted && expired) || (!spared && a.watermarks.mayDelete(sent))
 }
 

@@ -107,6 +107,8 @@ func (h *history) compare(r reading, seen map[*entry][]sighting) (gone, lost []*
 			lost = append(lost, e)
 		case e.gone, e.trimmed, h.mayBeCompacted(e), e.offset < r.start && (r.offloaded || h.mayBeDeleted(e)):
 			gone = append(gone, e)
+		case r.risks == ofRestore && e.ackedBefore(h.backedUp):
+			return nil, nil, fmt.Errorf("%w: the restore of %s lacks %s", ErrRecords, h.name, e)
 		case r.risks != 0 && e.sent.Before(r.risksEnd) && isInLostTail(e, seen):
 			lost = append(lost, e)
 		case e.offset < r.start:

@@ -62,7 +62,9 @@ type draw struct {
 	topics          []topicDraw
 	workloads       []workload
 	faults, actions []string
-	rounds          []round
+	// disaster is the name of a fault that has a round of its own, or is empty.
+	disaster string
+	rounds   []round
 }
 
 // topicDraw is a topic as it is created.
@@ -133,6 +135,7 @@ func newDraw(seed uint64, faults []string) *draw {
 		d.topics = append(d.topics, d.drawTopic(random, string(rune('a'+i))))
 	}
 	d.drawRounds(random)
+	d.drawDisaster(random, faults)
 	return d
 }
 
@@ -185,13 +188,13 @@ func (d *draw) drawTopic(random *rand.Rand, name string) topicDraw {
 func (d *draw) drawFaults(random *rand.Rand, faults []string) {
 	var possible []string
 	for _, f := range allFaults() {
-		if f.needs == nil || f.needs(d) {
+		if !f.disaster && (f.needs == nil || f.needs(d)) {
 			possible = append(possible, f.name)
 		}
 	}
 	d.faults = someOf(random, 2, 4, possible)
 	if faults != nil {
-		d.faults = faults
+		d.faults = slices.DeleteFunc(slices.Clone(faults), func(name string) bool { return faultNamed(name).disaster })
 	}
 }
 
@@ -270,7 +273,8 @@ func (d *draw) describe() []string {
 		lines = append(lines, fmt.Sprintf("topic %s: partitions: %d, replicas: %d, keys: %d, %s",
 			t.name, t.partitions, t.replicas, t.keys, formatSettings(t.settings)))
 	}
-	return append(lines, fmt.Sprintf("workloads: %q, faults: %q, actions: %q", d.workloads, d.faults, d.actions))
+	return append(lines, fmt.Sprintf("workloads: %q, faults: %q, disaster: %q, actions: %q",
+		d.workloads, d.faults, d.disaster, d.actions))
 }
 
 func formatSettings(settings map[string]string) string {

@@ -190,7 +190,7 @@ func topicKeys() []drawnKey {
 		{"preallocate", seldom, "true", nil},
 		{"compression.type", seldom, "uncompressed gzip snappy lz4 zstd", nil},
 		{topickey.KeyIndex, seldom, "true", nil},
-		{topickey.BackupEnable, seldom, "false", hasBackup},
+		{topickey.BackupEnable, seldom, "false", mayLackBackup},
 		{"delete.retention.ms", often, "0 1000 30000", compacts},
 		{"min.cleanable.dirty.ratio", often, "0 0.01 0.99", compacts},
 		{"min.compaction.lag.ms", seldom, "1 20000", compacts},

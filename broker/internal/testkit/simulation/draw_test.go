@@ -57,7 +57,7 @@ func brokerExcuses() []omission {
 			remote.log.manager.fetch.max.bytes.per.second`},
 		{"no workload has an archive, dead letters of its own or two-phase commits yet", `gregor.archive.*
 			errors.deadletterqueue.* transaction.two.phase.*`},
-		{"no action restores a backup or cordons a disk yet", `gregor.backup.restore.* gregor.backup.scope cordoned.log.dirs`},
+		{"no action restores single topics or cordons a disk yet", `gregor.backup.restore.* gregor.backup.scope cordoned.log.dirs`},
 		{"it sizes what a small cluster does not fill", `gregor.memory.limit.bytes remote.log.reader.max.pending.tasks
 			remote.log.manager.expiration.*`},
 		{"gregor.remote.url replaces it", `remote.log.storage.*`},
@@ -146,7 +146,7 @@ func TestSeedsDrawEveryFaultActionAndKey(t *testing.T) {
 		d := newDraw(seed, nil)
 		maps.DeleteFunc(missing, func(name string, _ bool) bool {
 			return slices.Contains(d.faults, name) || slices.Contains(d.actions, name) || d.settings[name] != "" ||
-				d.topics[0].settings[name] != ""
+				d.topics[0].settings[name] != "" || d.disaster == name
 		})
 	}
 	if len(missing) > 0 {

@@ -415,7 +415,7 @@ func (r *drawnRun) auditTopic(t *drawnTopic, whole bool) {
 		})
 		r.check(h.checkGaps())
 	}
-	if hasLost {
+	if hasLost && permitted&ofRestore == 0 { // a restore has a report of its own
 		r.await(ErrRecords, "reporting the loss", promisedWait, func() error { return r.checkLossReported(t.name) })
 	}
 }

@@ -103,7 +103,8 @@ func problemCauses() map[problem.Kind]func(*drawnRun, problem.Problem) bool {
 		problem.QueueLocksExpire: (*drawnRun).haveLocksStoppedExpiring,
 		problem.FutureTimestamp:  func(r *drawnRun, _ problem.Problem) bool { return r.incidents.ever(byClock, "") },
 		problem.RecordsLost: func(r *drawnRun, p problem.Problem) bool {
-			return slices.ContainsFunc(r.live, func(t *drawnTopic) bool {
+			isRecovered := r.draw.disaster == lostMajority && r.incidents.ever(byDisaster, "") // which concerns every topic
+			return isRecovered || slices.ContainsFunc(r.live, func(t *drawnTopic) bool {
 				return p.Subject == problem.Topic(t.name) && t.hasHadSetback()
 			})
 		},

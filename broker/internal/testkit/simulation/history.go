@@ -46,6 +46,8 @@ type history struct {
 	trimRequested        int64 // the highest offset of any DeleteRecords
 	// sentBatches has the checksum of each batch. It is nil unless the log must keep them as they were sent.
 	sentBatches map[uint32]bool
+	// backedUp is the time before which a restore must keep what was acknowledged.
+	backedUp time.Time
 	// start and end are those of the log at the last audit.
 	start, end int64
 	// openTrims has the offsets of the trims of this round that have not been acknowledged.

@@ -39,6 +39,8 @@ const (
 	byClock
 	// byLoss is a loss of records that the settings or the operator permit.
 	byLoss
+	// byDisaster is a restore or the recovery of a quorum, which concerns every partition.
+	byDisaster
 
 	// localCauses explain nothing on other nodes.
 	localCauses = byCrash | byPowerCut | byStall | byDiskError | byFullDisk | byDamage

@@ -196,7 +196,9 @@ func (r *drawnRun) checkLossReports() error {
 				causes = s.inRun // the backup finds that out later
 			}
 		}
-		if causes == 0 {
+		// A recovery concerns every partition, also those without a history.
+		isRecovered := report.Cause == lostend.Recovery && r.incidents.present("")&byDisaster != 0
+		if causes == 0 && !isRecovered {
 			r.failf("%w: %s is said to have lost records, with the cause %s", ErrNeedlessGap, partition, report.Cause)
 		}
 	}

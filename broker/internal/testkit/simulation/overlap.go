@@ -28,6 +28,8 @@ type fault struct {
 	keepsUp bool
 	// destroys means that the node loses data for good.
 	destroys bool
+	// disaster means that drawDisaster draws it.
+	disaster bool
 	// causes are those of the warnings that it explains, besides byOutage.
 	causes cause
 
@@ -44,7 +46,8 @@ type fault struct {
 }
 
 func allFaults() []fault {
-	return slices.Concat(processFaults(), diskFaults(), networkFaults(), machineFaults(), damagingFaults())
+	return slices.Concat(processFaults(), diskFaults(), networkFaults(), machineFaults(), damagingFaults(),
+		disastrousFaults())
 }
 
 func processFaults() []fault {

@@ -1,0 +1,130 @@
+package simulation
+
+import (
+	"maps"
+	"math/rand/v2"
+	"slices"
+	"time"
+
+	"gregor/broker/internal/quorum/recovery"
+	"gregor/internal/protocol/topickey"
+)
+
+const (
+	lostMajority = "lost-majority"
+	lostDisks    = "lost-disks"
+)
+
+// disastrousFaults are those that end only when the operator follows the manual. Each has a round of its own.
+func disastrousFaults() []fault {
+	return []fault{
+		{
+			name: lostMajority, begin: (*drawnRun).beginLostMajority, needs: canRecover,
+			disaster: true, destroys: true, causes: byDamage | byCrash | byDisaster,
+		},
+		{
+			name: lostDisks, begin: (*drawnRun).beginLostDisks, needs: canRestore,
+			disaster: true, causes: byCrash | byDisaster,
+		},
+	}
+}
+
+// canRecover leaves out a store, which a recovered cluster may be behind, and tight disks, on which the survivor may not
+// be in sync.
+func canRecover(d *draw) bool { return d.nodes == replicationFactor && !d.hasStore() && !d.isTight() }
+
+// canRestore leaves out the workloads whose effects a restore takes back or repeats. RunRestores checks those. A restore
+// writes all records to one log directory.
+func canRestore(d *draw) bool {
+	undone := []workload{transactionalWriters, delays, transactions, wholeApplication}
+	return d.backup && d.logDirs == 1 && !d.isTight() && !slices.ContainsFunc(undone, d.has)
+}
+
+func mayLackBackup(d *draw) bool { return d.backup && d.disaster != lostDisks }
+
+// drawDisaster adds a round with a disaster to half of the setups that allow one, and keeps a copy of each topic
+// beyond its reach. If faults are pinned, it takes the disaster among them.
+func (d *draw) drawDisaster(random *rand.Rand, pinned []string) {
+	for _, f := range disastrousFaults() {
+		if slices.Contains(pinned, f.name) || (pinned == nil && f.needs(d) && random.IntN(2) == 0) {
+			d.disaster = f.name
+		}
+	}
+	if d.disaster == "" {
+		return
+	}
+	only := step{after: upTo(random, 10*time.Second), fault: d.disaster, hold: upTo(random, maxHold), seed: random.Uint64()}
+	// It replaces a round, so that the run costs no more.
+	d.rounds[1+random.IntN(len(d.rounds)-1)].steps = []step{only}
+	for i, t := range d.topics {
+		maps.DeleteFunc(t.settings, func(key, _ string) bool { return key == topickey.BackupEnable })
+		if d.disaster == lostMajority {
+			d.topics[i].replicas = replicationFactor
+		}
+	}
+}
+
+// beginLostMajority takes the disks of two nodes out of three. The third is in every ISR, so its recovery leaves gaps
+// in the logs, but must lose no record.
+func (r *drawnRun) beginLostMajority(n *node) func() {
+	if len(r.nodes) != replicationFactor {
+		return func() {}
+	}
+	survivor := pick(r.random, r.others(n))
+	lost := r.others(survivor)
+	for _, t := range r.live {
+		r.allowLoss(t.allowed, ofUnknownEnd)
+	}
+	r.cutPower(lost...)
+	for _, n := range lost {
+		r.incidents.add(&incident{causes: byDamage, node: n.name(), ended: time.Now()})
+		r.emptyDisk(n)
+	}
+	return func() {
+		r.journal.printf("recover the quorum on %s", survivor.name())
+		_ = r.stop(survivor) // without a quorum it cannot hand anything over
+		r.kill(survivor)
+		disk := recovery.Disk{FS: survivor.disk.stored, MetadataDir: survivor.dir, LogDirs: survivor.logDirs}
+		plan, err := recovery.Prepare(r.ctx, disk)
+		if r.check(err) {
+			_, err = plan.Execute()
+			r.check(err)
+		}
+		r.start(survivor)
+		r.sleep(r.between(0, 10*time.Second))
+		r.startingInTurn(lost)()
+	}
+}
+
+// beginLostDisks takes the disks of all nodes. The restore may lose only what came after the last moment of the backup.
+func (r *drawnRun) beginLostDisks(*node) func() {
+	r.awaitBackup()
+	r.sleep(r.between(0, 2*backupInterval))
+	r.rushWriters()
+	promised := r.newestMoment()
+	for _, t := range r.live {
+		r.allowLoss(t.allowed, ofRestore)
+		for _, h := range t.histories() {
+			h.noteBackup(promised)
+		}
+	}
+	r.cutPower(r.nodes...)
+	for _, n := range r.nodes {
+		r.emptyDisk(n)
+	}
+	return func() {
+		r.journal.printf("restore the backup")
+		r.restore(time.Time{})
+		r.startingInTurn(r.nodes)()
+		for _, t := range r.live {
+			r.restartConsumers(t) // the cluster has a new id
+		}
+	}
+}
+
+// noteBackup takes the time of the moment that a restore will have at least.
+func (h *history) noteBackup(moment time.Time) {
+	h.mu.Lock()
+	defer h.mu.Unlock()
+	h.backedUp = moment
+}
