@@ -29,12 +29,12 @@ func disastrousFaults() []fault {
 	}
 }
 
-// canRecover leaves out a store, which a recovered cluster may be behind, and tight disks, on which the survivor may not
-// be in sync.
+// canRecover leaves out a store, which a recovered cluster may be behind, and tight disks, on which the survivor may
+// not be in sync.
 func canRecover(d *draw) bool { return d.nodes == replicationFactor && !d.hasStore() && !d.isTight() }
 
-// canRestore leaves out the workloads whose effects a restore takes back or repeats. RunRestores checks those. A restore
-// writes all records to one log directory.
+// canRestore leaves out the workloads whose effects a restore takes back or repeats. RunRestores checks those. A
+// restore writes all records to one log directory.
 func canRestore(d *draw) bool {
 	undone := []workload{transactionalWriters, delays, transactions, wholeApplication}
 	return d.backup && d.logDirs == 1 && !d.isTight() && !slices.ContainsFunc(undone, d.has)
