@@ -73,9 +73,15 @@ func (a *account) remove(bytes int64, now time.Time) {
 
 // freeForProducers returns the free space by which the level is set. Passing use counts as free, because it gives way.
 // It at most doubles the space, so producers stop before the disk is full even if it fails to.
+//
+// A loan is known not to grow, so it counts for more: producers stop for it only when two margins are left beside it,
+// and followers when one is.
 func (a *account) freeForProducers() int64 {
 	free := a.usage.Free - a.firm
-	return free + min(a.passing()+a.firm, max(free, 0))
+	left := max(free, 0)
+	factor := float64(a.marks.stop) / float64(max(2*a.marks.margin(), 1))
+	forLoans := min(float64(a.lent), float64(left)*max(factor-2, 0))
+	return free + min(a.passing()+a.firm, left+int64(forLoans))
 }
 
 // tight reports whether the disk is close enough to a watermark to free what costs nothing.

@@ -230,8 +230,30 @@ func TestAJobThatRepaysKeepsItsRoom(t *testing.T) {
 	}
 }
 
+func TestALoanLeavesProducersTheRoomThatItDoesNotNeed(t *testing.T) {
+	const free, size = modelBytes / 2, modelBytes * 42 / 100
+	m := newModel(t, 0, 0, modelBytes-free)
+	m.guard.Settings().Disk.StopPercent = 80
+	c := m.Open(diskroom.Replacement, size)
+	c.Repays(size / 2)
+	if err := c.Reserve(t.Context(), size); err != nil {
+		t.Fatal(err)
+	}
+	job := &modelJob{Claim: c, size: size}
+	m.step(job, size/2)
+	before := m.live
+	for m.produce(10 << 10) {
+	}
+	if written, want := m.live-before, free-size-3*m.measure().marks.margin(); written < want {
+		t.Errorf("producers are stopped after %d bytes, although %d fit beside the copy", written, want)
+	}
+	if !m.step(job, size) || job.written < size {
+		t.Errorf("producers have taken the room of the job: %+v", m.measure())
+	}
+}
+
 func TestAStopForALoanAdvisesToWait(t *testing.T) {
-	const free, size = modelBytes / 2, modelBytes * 49 / 100
+	const free, size = modelBytes / 2, modelBytes * 493 / 1000
 	m := newModel(t, 0, 0, modelBytes-free)
 	c := m.Open(diskroom.Replacement, size)
 	c.Repays(size)
