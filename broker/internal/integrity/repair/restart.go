@@ -68,10 +68,10 @@ func (r *Repairer) Prepare(ctx context.Context) error {
 	}
 	r.reportOutdated(replicas)
 	r.watchStarts(replicas)
-	var rebuilt []*faultyReplica
+	var rebuilt []local
 	for _, one := range replicas {
 		if one.faulty != nil && r.settle(one) {
-			rebuilt = append(rebuilt, one.faulty)
+			rebuilt = append(rebuilt, one)
 		}
 	}
 	r.reportRebuilt(rebuilt)
@@ -80,18 +80,20 @@ func (r *Repairer) Prepare(ctx context.Context) error {
 }
 
 // reportRebuilt does not warn of a log that is missing on the usual disks, and of which they have no checkpoint. Its
-// replica was created or moved while the broker was down.
-func (r *Repairer) reportRebuilt(rebuilt []*faultyReplica) {
-	lost := slices.DeleteFunc(slices.Clone(rebuilt), func(l *faultyReplica) bool {
-		checkpointed, _ := r.config.Dirs.EndAtLastStop(l.id)
-		return l.kind == missing && !r.runs.newDirectory && checkpointed == 0
+// replica was created or moved while the broker was down. Nor does it warn of a missing log that a move is still
+// adding, whose checkpoint may be that of an earlier replica.
+func (r *Repairer) reportRebuilt(rebuilt []local) {
+	lost := slices.DeleteFunc(slices.Clone(rebuilt), func(one local) bool {
+		checkpointed, _ := r.config.Dirs.EndAtLastStop(one.id)
+		isNew := slices.Contains(one.state.Adding, r.nodeID) || (!r.runs.newDirectory && checkpointed == 0)
+		return one.faulty.kind == missing && isNew
 	})
 	if n := len(rebuilt) - len(lost); n > 0 {
 		r.logger.Info("replicas have no log on this broker yet, and are copied from their leaders", "partitions", n)
 	}
 	if len(lost) > 0 {
 		r.logger.Warn("replicas lack committed records; they are out of the ISR until they have copied them from "+
-			"their leaders", "partitions", len(lost), "first", lost[0].id.String(), "reason", lost[0].cause)
+			"their leaders", "partitions", len(lost), "first", lost[0].id.String(), "reason", lost[0].faulty.cause)
 	}
 }
 

@@ -209,3 +209,38 @@ func TestSingleBrokerGoesOnAfterAFailedSync(t *testing.T) {
 		}
 	})
 }
+
+func TestReplicaThatAMoveAddsAgainHasLostNothing(t *testing.T) {
+	brokertest.Run(t, func(t testing.TB) {
+		c := fullDiskCluster{victim: 1, disk: faultfs.New(vfs.OS()), lines: new(kafkatest.LogBuffer)}
+		c.repairCluster = startCluster(t, 0, 1)
+		c.produce("first")
+		c.Brokers[1].Stop()
+		c.startVictim()
+		c.WaitForISR(topic, 0, 0, 1)
+		moveTo := func(replicas ...int32) {
+			r := kmsg.NewPtrAlterPartitionAssignmentsRequest()
+			r.Topics = []kmsg.AlterPartitionAssignmentsRequestTopic{{
+				Topic: topic, Partitions: []kmsg.AlterPartitionAssignmentsRequestTopicPartition{{Replicas: replicas}},
+			}}
+			kafkatest.Do[*kmsg.AlterPartitionAssignmentsResponse](c.Controller().Dial(), 0, r)
+		}
+
+		// The manifest goes on naming the replica that is moved away, and the one that comes back is not created.
+		repairDisk := c.disk.Add(faultfs.Rule{Kind: faultfs.Write, Path: c.Dirs[1], Err: syscall.EIO})
+		allowRemoval := c.disk.Add(faultfs.Rule{Kind: faultfs.Remove, Path: "gregor-manifest", Err: syscall.EIO})
+		moveTo(0)
+		waittest.For(t, func() bool { return !hasPartition(c.Dirs[1], topic) })
+		moveTo(0, 1)
+		c.awaitLine("replicas cannot be created")
+		c.Brokers[1].Kill()
+		repairDisk()
+		allowRemoval()
+
+		c.startVictim()
+		c.WaitForISR(topic, 0, 0, 1)
+		if strings.Contains(c.lines.String(), "replicas lack committed records") {
+			t.Errorf("a new replica is reported as a loss:\n%s", c.lines)
+		}
+	})
+}
