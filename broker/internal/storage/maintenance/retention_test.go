@@ -6,6 +6,7 @@ import (
 	"testing"
 
 	"gregor/broker/internal/core/controller"
+	"gregor/broker/internal/core/jobs"
 	"gregor/broker/internal/replication/replica"
 	"gregor/internal/config"
 	"gregor/log/logdir"
@@ -42,6 +43,13 @@ func TestFailureOfADeletedTopicIsNotReported(t *testing.T) {
 	must(m.StopReplicas([]replica.Stop{{TopicPartition: moved.ID(), Epoch: replica.NoEpoch, Delete: true}})[0])
 	if err := firstFailure(map[*replica.Partition]error{moved: fs.ErrNotExist}); err != nil {
 		t.Errorf("the failure of a replica that has moved away is reported: %v", err)
+	}
+	supervisor := jobs.NewSupervisor(slog.New(slog.DiscardHandler))
+	defer supervisor.Stop()
+	trim := &trimmed{partition: moved}
+	(&trims{supervisor: supervisor}).report(trim, fs.ErrNotExist)
+	if trim.failing != nil {
+		t.Error("the failed erasure of a replica that has moved away is reported")
 	}
 	m.Delete(topic)
 	must(firstFailure(failures))

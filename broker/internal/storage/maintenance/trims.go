@@ -303,7 +303,7 @@ func (t *trimmed) finish() {
 // report tells health why the records of t are not erased. To wait for other work is normal until they are overdue.
 func (ts *trims) report(t *trimmed, err error) {
 	waits := errors.Is(err, log.ErrNotYet)
-	if interrupted(err) || (waits && time.Since(t.since) < copyPatience) {
+	if interrupted(err) || gone(t.partition) || (waits && time.Since(t.since) < copyPatience) {
 		return
 	}
 	if waits {
