@@ -39,9 +39,10 @@ func (d *Dir) Sync(ctx context.Context) error {
 	return d.drainCommitLog(ctx)
 }
 
-// runCheckpoints writes the checkpoints an interval after something moved.
+// runCheckpoints writes the checkpoints an interval after something moved. Deleted records leave the commit log in the
+// same time as by default, however long that interval is.
 func (d *Dir) runCheckpoints() {
-	var allDue, highDue <-chan time.Time
+	var allDue, highDue, erasureDue <-chan time.Time
 	var drained <-chan struct{}
 	for {
 		var err error
@@ -51,6 +52,19 @@ func (d *Dir) runCheckpoints() {
 		case <-d.moved.wake:
 			if allDue == nil {
 				allDue = time.After(d.opts.CheckpointInterval)
+			}
+			if erasureDue == nil && d.opts.CheckpointInterval > DefaultCheckpointInterval {
+				erasureDue = time.After(DefaultCheckpointInterval)
+			}
+		case <-erasureDue:
+			// No deletion wakes this goroutine while a checkpoint is scheduled, so it looks again until then.
+			erasureDue = nil
+			if allDue != nil {
+				erasureDue = time.After(DefaultCheckpointInterval)
+			}
+			if d.commitLog.ErasureWanted() {
+				d.commitLog.BeginErasure()
+				d.commitLog.Drain(false)
 			}
 		case <-d.highMoved.wake:
 			highDue = time.After(d.opts.HighWatermarkInterval)

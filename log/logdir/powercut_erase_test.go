@@ -113,6 +113,17 @@ func TestPowerCutAtEveryCallOfAnErasure(t *testing.T) {
 }
 
 // While each write of zeros hangs, an append must be acknowledged. It may leave old bytes behind it in its chunk.
+func TestErasureDoesNotWaitForARareCheckpoint(t *testing.T) {
+	runHistory(t, 1, func(o *logdir.Options) { o.CheckpointInterval = time.Hour }, func(h *history) {
+		h.append(h.other, small)
+		h.wait(erasureTime) // the next checkpoint is scheduled before the deletion
+		secrets := h.secrets(h.plain)
+		h.delete(h.plain)
+		h.wait(erasureTime)
+		h.wantErased(secrets)
+	})
+}
+
 func TestErasureBesideAppends(t *testing.T) {
 	runHistory(t, 1, nil, func(h *history) {
 		h.relyOnCommitLog(h.plain, h.compacted)
