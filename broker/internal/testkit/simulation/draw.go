@@ -152,7 +152,7 @@ func (d *draw) drawWorkloads(random *rand.Rand) {
 		d.workloads = append(d.workloads, someOf(random, 0, 2, []workload{firstTransactions, wideTransactions})...)
 	}
 	// These two cost several times as much as any other.
-	if random.IntN(8) == 0 {
+	if random.IntN(16) == 0 {
 		d.workloads[0] = oneOf(random, transactions, wholeApplication)
 	}
 }
