@@ -20,7 +20,6 @@ const (
 	resetToEnd         excuse = "a consumer that has missed a record resets to the end"
 	storedAgain        excuse = "a retry after the deletion of a delayed record stores it again"
 	gapInStore         excuse = "the log start passes a gap that only a failing store has"
-	workAfterDamage    excuse = "a node with damaged files deletes nothing"
 	erasureWithoutRoom excuse = "erasure waits for room"
 
 	// These are about warnings.
@@ -45,7 +44,7 @@ const (
 func allExcuses() (names []string) {
 	for _, e := range []excuse{
 		requestedElection, earlierAttempt, passedInGap, hiddenByTrim, resetToEnd, storedAgain, gapInStore,
-		workAfterDamage, erasureWithoutRoom, damagedNode, unrecordedDeletion, stillSetAside, unreplayedRecords,
+		erasureWithoutRoom, damagedNode, unrecordedDeletion, stillSetAside, unreplayedRecords,
 		movedAfterCrash, idleConnection, trimmedWaiting, overtakenConsumer, loweredSegments, tinyOffsetSegments,
 		earlyDeletion, jobWithoutRoom, compactedQueue, movedReplicaGone, remoteMetadataAway,
 	} {

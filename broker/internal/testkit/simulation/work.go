@@ -242,16 +242,11 @@ func (r *drawnRun) awaitWork(owed []owedWork, situation string) {
 			p, err := r.policyOf(w.history.topic)
 			return err == nil && !r.isOwed(w, p)
 		})
-		if time.Since(began) <= workTime {
-			continue
+		if len(owed) > 0 && time.Since(began) > workTime {
+			w := owed[0]
+			r.failf("%w: %s, %s has not removed %s of %s from %s within %v",
+				ErrWorkUndone, situation, w.job, w.witness, w.history.name, w.node.name(), workTime)
 		}
-		for _, w := range owed {
-			if !r.journal.excuses(workAfterDamage, r.incidents.ever(byDamage, w.node.name())) {
-				r.check(fmt.Errorf("%w: %s, %s has not removed %s of %s from %s within %v",
-					ErrWorkUndone, situation, w.job, w.witness, w.history.name, w.node.name(), workTime))
-			}
-		}
-		return
 	}
 }
 
