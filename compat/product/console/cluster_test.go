@@ -131,6 +131,13 @@ func runTroubledShop(t *testing.T, node *harness.Broker) {
 		time.Sleep(500 * time.Millisecond)
 	})
 
+	// The consumer may get stuck before it has read from every partition. The page would then warn of those too.
+	var beginning kadm.Offsets
+	for partition := range int32(3) {
+		beginning.AddOffset("orders", partition, 0, -1)
+	}
+	poll.Until(t, patience, func() error { return admin.CommitAllOffsets(t.Context(), "invoices", beginning) })
+
 	consume(t, node, "analytics", "analytics-1", func(context.Context, *kgo.Record) {})
 	consume(t, node, "invoices", "invoices-1", func(ctx context.Context, r *kgo.Record) {
 		if r.Offset < 5 {
