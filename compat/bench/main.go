@@ -201,8 +201,12 @@ func (o *options) fillDefaults(fs *flag.FlagSet) {
 	if limits, emulated := o.steady.Sustained(); emulated && o.manual && !given["volume"] {
 		o.volume = limits
 	}
-	if o.base != "" && !slices.Contains(o.targets, report.GregorBase) {
-		o.targets = slices.Insert(o.targets, slices.Index(o.targets, report.Gregor)+1, report.GregorBase)
+	if o.base != "" {
+		for own, base := range map[string]string{report.Gregor: report.GregorBase, report.GregorNoSync: report.GregorBaseNoSync} {
+			if i := slices.Index(o.targets, own); i >= 0 && !slices.Contains(o.targets, base) {
+				o.targets = slices.Insert(o.targets, i+1, base)
+			}
+		}
 	}
 	warm, window, settle, rounds := 40*time.Second, 5*time.Second, 5*time.Second, cmp.Or(o.suite.rounds, 3)
 	switch {
@@ -288,16 +292,12 @@ func (o *options) kinds(ctx context.Context) ([]*target.Kind, error) {
 				}
 			}
 			o.binary = bin
-			set := append([]string{deleteSoon}, o.set...)
-			if name == report.GregorNoSync {
-				set = append(set, noSyncs)
-			}
-			kinds = append(kinds, target.Gregor(name, bin, set).Until(ctx))
-		case report.GregorBase:
+			kinds = append(kinds, target.Gregor(name, bin, o.settingsOf(name)).Until(ctx))
+		case report.GregorBase, report.GregorBaseNoSync:
 			if _, err := exec.LookPath(o.base); err != nil {
 				return nil, fmt.Errorf("-base: %w", err)
 			}
-			kinds = append(kinds, target.Gregor(name, o.base, append([]string{deleteSoon}, o.set...)).Until(ctx))
+			kinds = append(kinds, target.Gregor(name, o.base, o.settingsOf(name)).Until(ctx))
 		case report.KafkaDefault, report.KafkaSynced, report.KafkaOld:
 			version := target.KafkaNewest
 			if name == report.KafkaOld {
@@ -321,4 +321,13 @@ func (o *options) kinds(ctx context.Context) ([]*target.Kind, error) {
 		}
 	}
 	return kinds, nil
+}
+
+// settingsOf returns the settings of a gregor.
+func (o *options) settingsOf(broker string) []string {
+	set := append([]string{deleteSoon}, o.set...)
+	if report.IsNoSync(broker) {
+		set = append(set, noSyncs)
+	}
+	return set
 }

@@ -306,7 +306,7 @@ func (o *options) runsOn(w work.Workload, broker string) bool {
 	switch broker {
 	case report.Gregor, report.GregorBase:
 		return true
-	case report.GregorNoSync:
+	case report.GregorNoSync, report.GregorBaseNoSync:
 		return !o.manual || !w.Alone // the manual shows only gregor's sweep
 	}
 	return !w.Alone && w.Old == (broker == report.KafkaOld)

@@ -48,7 +48,7 @@ func (s *sitting) newTrial(w work.Workload, round int, k *target.Kind) *trial {
 		Quick: o.quick, Perf: o.perf, Name: fmt.Sprintf("%s-%s-%d", w.Name, k.Name, round+1), Keeper: o.keeper,
 		ClusterConfig: s.clusterConfig(), Brief: o.brief, Rounds: o.rounds, Recorder: t, Settler: s.settler,
 		Round: round, Volume: o.volume, Java: s.java, Scale: o.scale, Rate: o.rate, Cache: o.cache, PeerDir: s.peerDir,
-		Unsynced: (k.JVM() && k.Name != report.KafkaSynced) || k.Name == report.GregorNoSync,
+		Unsynced: (k.JVM() && k.Name != report.KafkaSynced) || report.IsNoSync(k.Name),
 	}
 	if o.brief {
 		t.env.Warm = min(t.env.Warm, time.Second)

@@ -60,7 +60,7 @@ func bulkMetrics(name, label string, cpu *Goal) []Metric {
 	return []Metric{
 		{name + "/mb", label, "MB/s", least(1)},
 		{name + "/cpu", "… broker CPU", "s/GB", cpu},
-		{name + "/bare-mb", "… a bare server that checks and syncs", "MB/s", nil},
+		{name + "/bare-mb", "… a bare server that checks, and syncs if the broker does", "MB/s", nil},
 		{name + "/share", "… share of that", "", nil},
 	}
 }

@@ -7,12 +7,13 @@ import (
 
 // Names of the brokers that the table compares.
 const (
-	Gregor       = "gregor"
-	GregorBase   = "gregor-base"   // another build of gregor
-	GregorNoSync = "gregor-nosync" // acknowledges from the page cache, as Kafka does
-	KafkaDefault = "kafka"
-	KafkaSynced  = "kafka-sync"
-	KafkaOld     = "kafka-3.9" // the last that serves old clients
+	Gregor           = "gregor"
+	GregorBase       = "gregor-base"        // another build of gregor
+	GregorNoSync     = "gregor-nosync"      // acknowledges from the page cache, as Kafka does
+	GregorBaseNoSync = "gregor-base-nosync" // both of these
+	KafkaDefault     = "kafka"
+	KafkaSynced      = "kafka-sync"
+	KafkaOld         = "kafka-3.9" // the last that serves old clients
 )
 
 // Goal is a bound for gregor's figure.
@@ -79,7 +80,7 @@ func produceMetrics() []Metric {
 		m = append(m,
 			Metric{p.name + "/mb", "produce " + p.size + ", franz-go, 6 partitions", "MB/s", p.rate},
 			Metric{p.name + "/cpu", "… broker CPU", "s/GB", p.cpu},
-			Metric{p.name + "/bare", "… bare write+fdatasync loops", "MB/s", nil},
+			Metric{p.name + "/bare", "… bare loops, which sync if the broker does", "MB/s", nil},
 			Metric{p.name + "/bare-cpu", "… CPU of the bare loops", "s/GB", nil},
 			Metric{p.name + "/share", "… share of the bare loop", "", atLeast(0.8)},
 		)
@@ -245,3 +246,6 @@ func clusterSizeMetrics() []Metric {
 	}
 	return m
 }
+
+// IsNoSync reports whether a broker is a gregor that does not sync.
+func IsNoSync(broker string) bool { return broker == GregorNoSync || broker == GregorBaseNoSync }

@@ -12,6 +12,7 @@ import (
 type headline struct {
 	key, label   string
 	baseline, of string // key and name of a figure without a broker, or without the load
+	unsynced     string // key of the bare server's figure beside the gregor that does not sync
 	cpu          string // key of the broker's CPU, if it has no row of its own
 	goal         string // key of the metric whose goal is judged with this row
 	also, as     string // key of a further figure of each broker, and the words before it
@@ -32,14 +33,19 @@ func localHeadlines() []headline {
 		h.baseline, h.of = baseline, of
 		return h
 	}
-	bare := func(h headline) headline { return beside(h, strings.Replace(h.key, "/", "/bare-", 1), "bare server") }
+	bare := func(h headline) headline {
+		h.unsynced = strings.Replace(h.key, "/", "/bare-", 1)
+		return beside(h, h.unsynced, "bare server")
+	}
+	inBulk := beside(rate("produce-1k", "/mb", "Produce 1 KiB records in bulk"), "produce-1k/bare", bulk)
+	inBulk.unsynced = inBulk.baseline
 	h := []headline{
-		beside(judged("ack-6/p50", "Ack p50"), "ack-6/sync", write),
+		beside(bare(judged("ack-6/p50", "Ack p50")), "ack-6/sync", write),
 		bare(headline{key: "ack-6/p99", label: "Ack p99"}),
 		bare(judged("end-to-end/p50", "End to end p50")),
 		bare(headline{key: "end-to-end/p99", label: "End to end p99"}),
 		judged("produce-wide/rate", "Produce 200 B records to 1,000 partitions"),
-		beside(rate("produce-1k", "/mb", "Produce 1 KiB records in bulk"), "produce-1k/bare", bulk),
+		inBulk,
 	}
 	for _, codec := range []string{"lz4", "zstd"} {
 		name := "produce-" + codec
@@ -205,6 +211,9 @@ func Summary(r Results) string {
 		var baseline string
 		if figure := r.spread(h.baseline, Gregor); figure != "" {
 			baseline = h.of + ": " + figure
+		}
+		if figure := r.spread(h.unsynced, GregorNoSync); figure != "" {
+			baseline += "; bare without syncs: " + figure
 		}
 		row(h.label, r.cell(h, Gregor), r.cell(h, GregorNoSync), r.cell(h, KafkaDefault),
 			r.standing(h.key, Gregor), r.standing(h.key, GregorNoSync), r.cell(h, KafkaSynced), baseline)

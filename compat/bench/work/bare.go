@@ -20,8 +20,8 @@ func (e *Env) besideBareServer(partitions int, load func(*Env) (Values, error)) 
 		return nil, err
 	}
 	e.AwaitDeletion()
-	return v, e.baseline(func() error {
-		server, err := bare.Start(e.Dir)
+	return v, e.bareBaseline(func() error {
+		server, err := bare.Start(e.Dir, !e.Unsynced)
 		if err != nil {
 			return err
 		}
@@ -40,10 +40,10 @@ func (e *Env) besideBulkServer(name string, partitions int, load func(*Env) (Val
 		return nil, err
 	}
 	e.AwaitDeletion()
-	return v, e.baseline(func() error {
+	return v, e.bareBaseline(func() error {
 		// The server's goroutines block in system calls, and must not wait for a processor of the runtime after each.
 		defer runtime.GOMAXPROCS(runtime.GOMAXPROCS(24))
-		server, err := bare.StartBulk(e.Dir, partitions, e.Kind.ServerTLS())
+		server, err := bare.StartBulk(e.Dir, partitions, e.Kind.ServerTLS(), !e.Unsynced)
 		if err != nil {
 			return err
 		}

@@ -35,11 +35,12 @@ func produce(e *Env, name string, size int) (Values, error) {
 	return v, e.bulkBaseline(name, v)
 }
 
-// bulkBaseline adds the rate at which the disk syncs.
+// bulkBaseline adds the rate of bare writers, which sync if the broker does.
 func (e *Env) bulkBaseline(name string, v Values) error {
 	e.AwaitDeletion()
-	return e.baseline(func() error {
-		rate, processors, err := disk.BulkAppends(e.Dir, producePartitions*1_000_000, min(e.Window, 3*time.Second)/2)
+	return e.bareBaseline(func() error {
+		length := min(e.Window, 3*time.Second) / 2
+		rate, processors, err := disk.BulkAppends(e.Dir, producePartitions*1_000_000, length, !e.Unsynced)
 		v[name+"/bare"] = rate / 1e6
 		v[name+"/bare-cpu"] = processors / (rate / 1e9)
 		v[name+"/share"] = v[name+"/mb"] / v[name+"/bare"]

@@ -211,12 +211,20 @@ func (e *Env) sub(name string) *Env {
 	return &sub
 }
 
-// hasBaselines reports whether the broker is a gregor that syncs. No other is compared with a baseline.
+// hasBaselines reports whether the broker is a gregor that syncs. No other is compared with the disk's durable writes.
 func (e *Env) hasBaselines() bool { return !e.Kind.JVM() && !e.Unsynced }
 
-// baseline runs a measurement that needs no broker, with the broker paused and nothing dirty.
+// baseline is bareBaseline for a measurement of durable writes.
 func (e *Env) baseline(measure func() error) error {
-	if !e.hasBaselines() || e.bareServer != nil {
+	if !e.hasBaselines() {
+		return nil
+	}
+	return e.bareBaseline(measure)
+}
+
+// bareBaseline runs a measurement that needs no broker beside a gregor, with the broker paused and nothing dirty.
+func (e *Env) bareBaseline(measure func() error) error {
+	if e.Kind.JVM() || e.bareServer != nil {
 		return nil
 	}
 	if err := errors.Join(e.Broker.Pause(), e.Settle()); err != nil {

@@ -38,13 +38,13 @@ type Bulk struct {
 }
 
 // StartBulk listens on the loopback address, with TLS unless config is nil. It keeps a file in dir for each partition.
-func StartBulk(dir string, partitions int, config *tls.Config) (*Bulk, error) {
+func StartBulk(dir string, partitions int, config *tls.Config, syncs bool) (*Bulk, error) {
 	listener, err := net.Listen("tcp", "127.0.0.1:0")
 	if err != nil {
 		return nil, err
 	}
 	s := &Bulk{Addr: listener.Addr().String(), listener: listener, tls: config}
-	if s.store, err = newStore(dir, partitions); err != nil {
+	if s.store, err = newStore(dir, partitions, syncs); err != nil {
 		return nil, errors.Join(err, listener.Close())
 	}
 	s.running.Go(s.accept)
@@ -176,7 +176,7 @@ func (c *bulkConn) produce() error {
 
 // append reads a batch into b, checks it and writes it. It returns the end of the file after that.
 func (c *bulkConn) append(f *file, b []byte) (end int64, err error) {
-	if len(b) > pieceBytes {
+	if len(b) > pieceBytes && c.store.syncs {
 		return c.appendInPieces(f, b)
 	}
 	c.fill(b)

@@ -13,7 +13,7 @@ import (
 func startBulk(t *testing.T) (s *Bulk, c *raw.Conn, dir string) {
 	t.Helper()
 	dir = t.TempDir()
-	s, err := StartBulk(dir, 3, nil)
+	s, err := StartBulk(dir, 3, nil, true)
 	if err == nil {
 		c, err = raw.Dial(s.Addr)
 	}

@@ -9,6 +9,8 @@
 // and responds when those files are synced. These steps overlap, also within a request. A large batch is written while
 // it arrives, and checked afterwards. A broker cannot do that, because a slow sender would hold up the partition.
 //
+// Beside a broker that does not sync, they leave out the durable write and the syncs.
+//
 // Both keep no index and no state of producers. They serve only the Produce and Fetch requests of package raw, and a
 // consumer needs batches of one size.
 package bare

@@ -26,6 +26,7 @@ type Server struct {
 
 	thread   int
 	dir      string
+	syncs    bool
 	listener *os.File
 	shared   *disk.Probe
 	stopping atomic.Bool
@@ -44,14 +45,16 @@ type conn struct {
 	offset  int64
 }
 
-// Start listens on the loopback address, and keeps its files in dir.
-func Start(dir string) (*Server, error) {
+// Start listens on the loopback address, and keeps its files in dir. Unless it syncs, it makes no durable write.
+func Start(dir string, syncs bool) (*Server, error) {
 	listener, err := net.ListenTCP("tcp", &net.TCPAddr{IP: net.IPv4(127, 0, 0, 1)})
 	if err != nil {
 		return nil, err
 	}
 	defer listener.Close() // File makes a copy
-	s := &Server{Addr: listener.Addr().String(), dir: dir, ended: make(chan error), partitions: map[int32]*partition{}}
+	s := &Server{
+		Addr: listener.Addr().String(), dir: dir, syncs: syncs, ended: make(chan error), partitions: map[int32]*partition{},
+	}
 	if s.listener, err = listener.File(); err != nil {
 		return nil, err
 	}
@@ -113,7 +116,7 @@ func (s *Server) round() error {
 	if err == nil && s.polled[0].Revents != 0 {
 		err = s.accept()
 	}
-	if err == nil && s.unsynced > 0 {
+	if err == nil && s.syncs && s.unsynced > 0 {
 		err = s.shared.Write(s.unsynced)
 		s.unsynced = 0
 	}

@@ -19,7 +19,7 @@ func TestConsumerGetsWhatWasAcknowledged(t *testing.T) {
 		}
 	}
 	dir := t.TempDir()
-	s, err := Start(dir)
+	s, err := Start(dir, true)
 	if errors.Is(err, unix.EINVAL) {
 		t.Skip("the temporary directory has no direct I/O")
 	}

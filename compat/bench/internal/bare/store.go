@@ -18,6 +18,7 @@ import (
 // store is the files of a Bulk, and the goroutine that syncs them.
 type store struct {
 	files   []*file
+	syncs   bool // otherwise a batch counts as durable once it is written
 	grown   chan struct{}
 	syncing sync.WaitGroup
 
@@ -45,8 +46,8 @@ type place struct {
 	pos  int64
 }
 
-func newStore(dir string, partitions int) (*store, error) {
-	s := &store{grown: make(chan struct{}, 1)}
+func newStore(dir string, partitions int, syncs bool) (*store, error) {
+	s := &store{syncs: syncs, grown: make(chan struct{}, 1)}
 	s.synced.L = &s.mu
 	for i := range partitions {
 		created, err := os.CreateTemp(dir, "bare-")
@@ -88,6 +89,12 @@ func (f *file) publish(size int, records int32) int64 {
 	f.batchBytes, f.batchRecords = int64(size), int64(records)
 	f.size += f.batchBytes
 	f.offset += f.batchRecords
+	if !f.store.syncs {
+		f.durable = f.size
+		f.store.mu.Unlock()
+		f.store.synced.Broadcast()
+		return f.size
+	}
 	f.store.mu.Unlock()
 	select {
 	case f.store.grown <- struct{}{}:

@@ -61,12 +61,16 @@ func PacedAppends(dir string, size, count int, interval time.Duration) (records,
 	})
 }
 
-// BulkAppends returns the bytes per second of loops that append size bytes to a file each and sync them, and how many
-// processors they use. There are several, so that the disk has work while one of them copies.
-func BulkAppends(dir string, size int, length time.Duration) (rate, processors float64, err error) {
+// BulkAppends returns the bytes per second of loops that append size bytes to a file each, and how many processors
+// they use. They sync each append if syncs is set. There are several, so that the disk has work while one copies.
+func BulkAppends(dir string, size int, length time.Duration, syncs bool) (rate, processors float64, err error) {
 	const loops = 4
 	data := make([]byte, size)
 	_, _ = rand.Read(data) // never fails
+	write := writeAndSync
+	if !syncs {
+		write = func(f *os.File, data []byte) error { _, err := f.Write(data); return err }
+	}
 	rates, shares, errs := make([]float64, loops), make([]float64, loops), make([]error, loops)
 	var writing, running sync.WaitGroup
 	writing.Add(loops)
@@ -81,7 +85,7 @@ func BulkAppends(dir string, size int, length time.Duration) (rate, processors f
 				defer runtime.UnlockOSThread()
 				start, cpu := time.Now(), threadCPU()
 				for written := size; time.Since(start) < length; written += size {
-					if err := writeAndSync(f, data); err != nil {
+					if err := write(f, data); err != nil {
 						return err
 					}
 					rates[i] = float64(written) / time.Since(start).Seconds()
