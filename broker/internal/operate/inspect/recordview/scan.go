@@ -39,6 +39,11 @@ type scan struct {
 	scanned   int64 // bytes
 	exhausted bool  // a batch was left unread for lack of time or bytes
 
+	// For isLate.
+	late    bool
+	untimed int   // calls since it has looked at the clock
+	timeAt  int64 // of scanned
+
 	// The current partition.
 	at        *progress
 	found     []ranked
@@ -183,9 +188,20 @@ func (s *scan) open(l wholelog.Log, offset, since int64) (err error) {
 
 // mayGoOn reports whether another batch may be read. The first always may, so that every step makes progress.
 func (s *scan) mayGoOn() bool {
-	s.exhausted = s.scanned > 0 && (s.scanned >= s.ScanBytes || s.ctx.Err() != nil || time.Now().After(s.deadline))
+	s.exhausted = s.scanned > 0 && (s.scanned >= s.ScanBytes || s.isLate())
 	s.turn.paused = s.exhausted || s.scanned >= s.turn.end || s.lastRank > s.turn.rival
 	return !s.turn.paused
+}
+
+// isLate looks at the clock only now and then, because that costs a tenth as much as a batch of one record.
+func (s *scan) isLate() bool {
+	const everyCalls, everyBytes = 16, 16 << 10
+	s.untimed++
+	if !s.late && (s.untimed >= everyCalls || s.scanned >= s.timeAt) {
+		s.untimed, s.timeAt = 0, s.scanned+everyBytes
+		s.late = s.ctx.Err() != nil || time.Now().After(s.deadline)
+	}
+	return s.late
 }
 
 // nextBatch moves the reader on and counts what it has read.
