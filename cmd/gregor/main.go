@@ -10,6 +10,7 @@ import (
 	"fmt"
 	"io"
 	"os"
+	"runtime/debug"
 	"strings"
 
 	"github.com/spf13/cobra"
@@ -75,12 +76,19 @@ func run(args []string, s streams) int {
 	return 1
 }
 
+// The libraries' initialization and one client just fill the heap at which Go first collects garbage. quickGCPercent
+// doubles that size.
+const defaultGCPercent, quickGCPercent = 100, 200
+
 // rootFor returns a tree that has the command of args. Scripts run produce and consume once for each record, and
 // building all other commands would take a fifth of that time.
 func rootFor(args []string, s streams) *cobra.Command {
 	alone := map[string]func(terminal.Streams) *cobra.Command{"produce": produce.Command, "consume": consume.Command}
 	if len(args) == 0 || alone[args[0]] == nil {
 		return rootCommand(s)
+	}
+	if percent := debug.SetGCPercent(quickGCPercent); percent != defaultGCPercent {
+		debug.SetGCPercent(percent) // GOGC has chosen it
 	}
 	root := bareRoot(s)
 	root.AddCommand(alone[args[0]](s.terminal()))
