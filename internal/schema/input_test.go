@@ -59,3 +59,22 @@ func TestBacktrackingHasATimeLimit(t *testing.T) {
 		t.Errorf("got %v", err)
 	}
 }
+
+func TestJSONValuesAreComparedByMeaning(t *testing.T) {
+	for _, c := range []struct{ schema, valid, invalid string }{
+		{`{"enum":["é",10,{"a":[1],"b":null}]}`, `"\u00e9"`, `"e"`},
+		{`{"enum":["é",10,{"a":[1],"b":null}]}`, `1e1`, `"10"`},
+		{`{"enum":["é",10,{"a":[1],"b":null}]}`, `{ "b":null, "\u0061":[1.0] }`, `{"a":[1]}`},
+		{`{"uniqueItems":true}`, `[1,"1",[1],true,null]`, `[{"a":1,"b":2},{"b":2.0,"a":1}]`},
+		{`{"required":["a\"b"],"propertyNames":{"maxLength":3}}`, `{"a\"b":[]}`, `{"a\"b":[],"long":{}}`},
+		{`{"maxLength":1,"type":["string","integer"]}`, `"\ud83d\ude00"`, `1e999`},
+	} {
+		s := parse(t, JSON, c.schema)
+		if _, err := s.Encode(nil, nil, []byte(c.valid)); err != nil {
+			t.Errorf("%s refuses %s: %v", c.schema, c.valid, err)
+		}
+		if _, err := s.Encode(nil, nil, []byte(c.invalid)); err == nil {
+			t.Errorf("%s accepts %s", c.schema, c.invalid)
+		}
+	}
+}

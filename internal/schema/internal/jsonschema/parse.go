@@ -20,6 +20,7 @@ type Schema struct {
 	size              int
 	plain, normalized [32]byte
 	validator         func() (*validator, error)
+	readers           sync.Pool // of *instanceReader
 }
 
 // rootURI is the base of a schema without an $id. URIs are only names, and are never fetched.

@@ -3,7 +3,6 @@ package jsonschema
 import (
 	"bytes"
 	"encoding/json/jsontext"
-	"encoding/json/v2"
 	"fmt"
 
 	"gregor/internal/schema/internal/limit"
@@ -21,10 +20,15 @@ func (s *Schema) Decode(_ []int, payload []byte, maxSize int) ([]byte, error) {
 	return value, nil
 }
 
-// Encode validates a value and appends it.
+// Encode validates a value without white space, and appends it.
 func (s *Schema) Encode(dst []byte, _ []int, text []byte) ([]byte, error) {
-	var value any
-	if err := json.Unmarshal(text, &value); err != nil {
+	reader, _ := s.readers.Get().(*instanceReader)
+	if reader == nil {
+		reader = new(instanceReader)
+	}
+	defer s.readers.Put(reader)
+	value, err := reader.read(text)
+	if err != nil {
 		return nil, err
 	}
 	if err := s.validate(value); err != nil {

@@ -2,18 +2,18 @@ package jsonschema
 
 import (
 	"cmp"
+	"encoding/json/jsontext"
 	"fmt"
-	"math"
+	"maps"
 	"math/big"
 	"strconv"
 	"strings"
 	"unicode/utf8"
 
-	"gregor/internal/schema/internal/jsondoc"
 	"gregor/internal/schema/internal/limit"
 )
 
-func (s *Schema) validate(value any) error {
+func (s *Schema) validate(value instance) error {
 	shared, err := s.validator()
 	if err != nil {
 		return err
@@ -43,13 +43,8 @@ func (v *validation) fail(n *node, format string, args ...any) bool {
 	return false
 }
 
-// shown is a value of the record in a message.
-type shown struct{ value any }
-
-func (s shown) String() string { return fmt.Sprintf("%.100s", jsondoc.Print(s.value)) }
-
 // check reports whether a value is valid.
-func (v *validation) check(n *node, value any, depth int) bool {
+func (v *validation) check(n *node, value instance, depth int) bool {
 	switch {
 	case n == nil:
 		return true
@@ -83,30 +78,26 @@ func (v *validation) check(n *node, value any, depth int) bool {
 }
 
 // checkValue applies the rules that need no other schema.
-func (v *validation) checkValue(n *node, value any) bool {
-	typ := typeOfDecoded(value)
+func (v *validation) checkValue(n *node, value instance) bool {
+	e, typ := &value[0], value[0].typ
 	switch {
-	case n.enum != nil && !v.enums[n][identity(value, &v.budget)]:
-		return v.fail(n, "%v is none of the allowed values %v", shown{value}, allowed(n.enum))
+	case n.enum != nil && !v.enums[n][identityOf(value, &v.budget)]:
+		return v.fail(n, "%v is none of the allowed values %v", value, allowed(n.enum))
 	case n.types == 0:
 		return v.fail(n, "the schema excludes it")
 	case n.types&typ == 0:
-		return v.fail(n, "%v has the type %v, and must have %v", shown{value}, typ, n.types)
+		return v.fail(n, "%v has the type %v, and must have %v", value, typ, n.types)
 	}
 	for _, b := range n.bounds {
-		if b.types&typ != 0 && !b.admits(v.measure(value)) {
-			return v.fail(n, "%v is beyond its %s", shown{value}, b.text)
+		if b.types&typ != 0 && !b.admits(v.measure(e)) {
+			return v.fail(n, "%v is beyond its %s", value, b.text)
 		}
 	}
-	switch typed := value.(type) {
-	case float64:
-		if n.multipleOf != nil && v.budget.Spend(16) && !isMultiple(typed, n.multipleOf) {
-			return v.fail(n, "it must be a multiple of %s", n.multipleOf.RatString())
-		}
-	case string:
-		if n.pattern != "" && !v.match(n.pattern, typed) {
-			return v.fail(n, "%v does not match the pattern %q", shown{value}, n.pattern)
-		}
+	if n.multipleOf != nil && typ&numbers != 0 && v.budget.Spend(16) && !isMultiple(e.number, n.multipleOf) {
+		return v.fail(n, "it must be a multiple of %s", n.multipleOf.RatString())
+	}
+	if n.pattern != "" && typ == texts && !v.match(n.pattern, string(unquote(e.text))) {
+		return v.fail(n, "%v does not match the pattern %q", value, n.pattern)
 	}
 	return true
 }
@@ -116,30 +107,16 @@ type allowed map[string]typeSet
 
 func (a allowed) String() string { return fmt.Sprintf("%.300s", strings.Join(sortedKeys(a), ", ")) }
 
-// typeOfDecoded is typeOf for a value whose numbers are float64.
-func typeOfDecoded(value any) typeSet {
-	number, ok := value.(float64)
-	switch {
-	case !ok:
-		return typeOf(value)
-	case number == math.Trunc(number):
-		return integers
-	}
-	return fractions
-}
-
 // measure returns what the bounds of a value's type apply to.
-func (v *validation) measure(value any) float64 {
-	switch value := value.(type) {
-	case string:
-		v.budget.Spend(len(value) / 128)
-		return float64(utf8.RuneCountInString(value))
-	case []any:
-		return float64(len(value))
-	case map[string]any:
-		return float64(len(value))
+func (v *validation) measure(e *element) float64 {
+	switch e.typ {
+	case texts:
+		v.budget.Spend(len(e.text) / 128)
+		return float64(utf8.RuneCount(unquote(e.text)))
+	case arrays, objects:
+		return float64(e.count)
 	}
-	return value.(float64)
+	return e.number
 }
 
 func (b bound) admits(measure float64) bool {
@@ -163,7 +140,7 @@ func (v *validation) match(pattern, text string) bool {
 	return matches
 }
 
-func (v *validation) checkConditions(n *node, value any, depth int) bool {
+func (v *validation) checkConditions(n *node, value instance, depth int) bool {
 	switch {
 	case n.not != nil && v.check(n.not, value, depth):
 		return v.fail(n, "the schema excludes it")
@@ -175,42 +152,42 @@ func (v *validation) checkConditions(n *node, value any, depth int) bool {
 	return v.check(n.otherwise, value, depth)
 }
 
-func (v *validation) checkMembers(n *node, value any, depth int) bool {
-	switch members := value.(type) {
-	case []any:
-		return v.budget.Spend(len(members)) && v.checkItems(n, members, depth) && v.checkContains(n, members, depth)
-	case map[string]any:
-		return v.budget.Spend(len(members)+len(n.required)) && v.checkObject(n, members, depth)
+func (v *validation) checkMembers(n *node, value instance, depth int) bool {
+	switch e := &value[0]; e.typ {
+	case arrays:
+		return v.budget.Spend(e.count) && v.checkItems(n, value, depth) && v.checkContains(n, value, depth)
+	case objects:
+		return v.budget.Spend(e.count) && v.checkObject(n, value, depth)
 	}
 	return true
 }
 
-func (v *validation) checkItems(n *node, items []any, depth int) bool {
-	var seen map[any]bool
+func (v *validation) checkItems(n *node, array instance, depth int) bool {
+	var seen map[identity]bool
 	if n.unique {
-		seen = make(map[any]bool, len(items))
+		seen = make(map[identity]bool, array[0].count)
 	}
-	for i, item := range items {
+	for i, item := range array.members() {
 		if !v.check(n.item(i), item, depth) {
 			return false
 		}
 		if !n.unique {
 			continue
 		}
-		seen[identity(item, &v.budget)] = true
+		seen[identityOf(item, &v.budget)] = true
 		if len(seen) <= i || !v.budget.Spend(1) {
-			return v.fail(n, "the items must be unique, and %v is repeated", shown{item})
+			return v.fail(n, "the items must be unique, and %v is repeated", item)
 		}
 	}
 	return true
 }
 
-func (v *validation) checkContains(n *node, items []any, depth int) bool {
+func (v *validation) checkContains(n *node, array instance, depth int) bool {
 	if n.contains == nil {
 		return true
 	}
 	count := 0
-	for _, item := range items {
+	for _, item := range array.members() {
 		if v.check(n.contains, item, depth) {
 			count++
 		}
@@ -224,41 +201,44 @@ func (v *validation) checkContains(n *node, items []any, depth int) bool {
 	return true
 }
 
-// checkObject reports the broken property with the first name, so that a record always gets the same message.
-func (v *validation) checkObject(n *node, object map[string]any, depth int) bool {
-	var first string
-	var failed *node
-	var reason func() string
-	note := func(name string) {
-		if failed == nil || name < first {
-			first, failed, reason = name, v.failed, v.reason
+func (v *validation) checkObject(n *node, object instance, depth int) bool {
+	required := 0
+	for _, member := range object.members() {
+		name := member[0].name
+		if !v.checkProperty(n, name, member, depth) || !v.check(n.dependent[string(name)], object, depth) {
+			return false
+		}
+		if n.required[string(name)] {
+			required++
 		}
 	}
-	for name, member := range object {
-		if !v.checkProperty(n, name, member, depth) || !v.check(n.dependent[name], object, depth) {
-			note(name)
-		}
-	}
-	for name := range n.required {
-		if _, ok := object[name]; !ok {
-			v.fail(n, "the required property %q is missing", name)
-			note(name)
-		}
-	}
-	v.failed, v.reason = failed, reason
-	return failed == nil
+	return required == len(n.required) || v.fail(n, "the required property %q is missing", missing{n.required, object})
 }
 
-func (v *validation) checkProperty(n *node, name string, member any, depth int) bool {
-	own, declared := n.properties[name]
-	if !v.budget.Spend(len(name)/128) || (n.names != nil && !v.check(n.names, name, depth)) || !v.check(own, member, depth) {
+// missing is the first of the required names that an object lacks, in a message.
+type missing struct {
+	required map[string]bool
+	object   instance
+}
+
+func (m missing) String() string {
+	rest := maps.Clone(m.required)
+	for _, member := range m.object.members() {
+		delete(rest, string(member[0].name))
+	}
+	return sortedKeys(rest)[0]
+}
+
+func (v *validation) checkProperty(n *node, name []byte, member instance, depth int) bool {
+	own, declared := n.properties[string(name)]
+	if !v.budget.Spend(len(name)/128) || !v.checkName(n.names, name, depth) || !v.check(own, member, depth) {
 		return false
 	}
 	for pattern, schema := range n.patterns {
 		if !v.budget.Spend(1) {
 			return false
 		}
-		if !v.match(pattern, name) {
+		if !v.match(pattern, string(name)) {
 			continue
 		}
 		declared = true
@@ -270,4 +250,12 @@ func (v *validation) checkProperty(n *node, name string, member any, depth int) 
 		return v.fail(n, "the additional property %q is not allowed", name)
 	}
 	return declared || v.check(n.additional, member, depth)
+}
+
+func (v *validation) checkName(n *node, name []byte, depth int) bool {
+	if n == nil {
+		return true
+	}
+	text, _ := jsontext.AppendQuote(nil, name) // it is valid UTF-8
+	return v.check(n, instance{{typ: texts, text: text, size: 1}}, depth)
 }

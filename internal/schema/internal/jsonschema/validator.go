@@ -1,7 +1,8 @@
 package jsonschema
 
 import (
-	"encoding/json"
+	"bytes"
+	"encoding/json/jsontext"
 	"fmt"
 	"maps"
 	"slices"
@@ -15,11 +16,11 @@ import (
 type validator struct {
 	patterns     patterns
 	backtracking map[string]*regexp2.Regexp // the patterns that Go cannot compile
-	enums        map[*node]map[any]bool     // by identity
+	enums        map[*node]map[identity]bool
 }
 
 func newValidator(root *node) (*validator, error) {
-	v := &validator{patterns: patterns{}, enums: map[*node]map[any]bool{}}
+	v := &validator{patterns: patterns{}, enums: map[*node]map[identity]bool{}}
 	var budget limit.Budget
 	seen := map[*node]bool{nil: true}
 	for queue := []*node{root}; len(queue) > 0; queue = queue[1:] {
@@ -64,27 +65,34 @@ func (v *validator) addEnum(n *node) {
 	if n.enum == nil {
 		return
 	}
-	v.enums[n] = make(map[any]bool, len(n.enum))
+	v.enums[n] = make(map[identity]bool, len(n.enum))
 	for text := range n.enum {
-		var value any
-		if json.Unmarshal([]byte(text), &value) == nil { // otherwise it has a number that no record can have
-			v.enums[n][identity(value, new(limit.Budget))] = true
+		if value, err := new(instanceReader).read([]byte(text)); err == nil { // otherwise no record can have its number
+			v.enums[n][identityOf(value, new(limit.Budget))] = true
 		}
 	}
 }
 
-// compound is the identity of an array or an object.
-type compound string
+// identity is equal for equal values.
+type identity struct {
+	typ    typeSet
+	text   string
+	number float64
+}
 
-// identity returns a key of a map that is equal for equal values.
-func identity(value any, budget *limit.Budget) any {
-	switch value := value.(type) {
-	case []any, map[string]any:
-		text, _ := json.Marshal(value) // it sorts the keys
-		budget.Spend(len(text) / 4)
-		return compound(text)
-	case string:
-		budget.Spend(len(value) / 128)
+func identityOf(in instance, budget *limit.Budget) identity {
+	e := &in[0]
+	switch e.typ {
+	case integers, fractions:
+		return identity{typ: numbers, number: e.number}
+	case texts:
+		budget.Spend(len(e.text) / 128)
+		return identity{typ: texts, text: string(unquote(e.text))}
+	case arrays, objects:
+		budget.Spend(len(e.text) / 4)
+		canonical := jsontext.Value(bytes.Clone(e.text))
+		_ = canonical.Canonicalize() // it has been read before
+		return identity{typ: e.typ, text: string(canonical)}
 	}
-	return value
+	return identity{typ: e.typ, text: string(e.text)}
 }
