@@ -31,15 +31,15 @@ type Slice struct {
 
 // CountOffsets returns how many offsets the slice has from an offset on, without reading it. If it was cut short, the
 // count is estimated from its share of the readable bytes, and is 0 for a slice of a remote segment.
-func (s *Slice) CountOffsets(from int64) (count int64, exact bool) {
+func (s *Slice) CountOffsets(from int64) int64 {
 	all := max(s.readableEnd-from, 0)
 	switch {
 	case s.readable == 0 || s.Size < s.FirstBatch:
-		return 0, false
+		return 0
 	case int64(s.Size) == s.readable:
-		return all, true
+		return all
 	}
-	return max(int64(float64(all)*float64(s.Size)/float64(s.readable)), 1), false
+	return max(int64(float64(all)*float64(s.Size)/float64(s.readable)), 1)
 }
 
 // Release gives up the file. The slice must not be used afterwards.

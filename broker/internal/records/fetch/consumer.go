@@ -106,7 +106,7 @@ func (p *partitionFetch) estimateOffsets() int64 {
 	if chunk, remote := s.File.(wholelog.Chunk); remote {
 		return chunk.EstimateOffsets(s, p.FetchOffset)
 	}
-	if count, _ := s.CountOffsets(p.FetchOffset); count > 0 {
+	if count := s.CountOffsets(p.FetchOffset); count > 0 {
 		return count
 	}
 	// A copy of remote records, or of a batch that was trimmed, has no segment that could tell.
