@@ -10,6 +10,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"gregor/broker"
 	"gregor/broker/internal/core/api"
 	"gregor/broker/internal/core/relay"
 	"gregor/broker/internal/operate/inspect/recordview"
@@ -18,6 +19,8 @@ import (
 	"gregor/internal/limits/quota"
 	"gregor/internal/protocol"
 	"gregor/log/batch"
+	"gregor/log/vfs"
+	"gregor/log/vfs/faultfs"
 )
 
 func TestSearchByTextFieldHeaderAndBinaryKey(t *testing.T) {
@@ -232,6 +235,35 @@ func TestPackedStepsOfSeveralLeadersStayInOrder(t *testing.T) {
 			if !slices.Equal(got, want) {
 				t.Errorf("pages of %d bytes give %d of %d records, or another order", pageBytes, len(got), len(want))
 			}
+		}
+	})
+}
+
+func TestMatchesThatAlternateBetweenPartitionsAreReadInRuns(t *testing.T) {
+	brokertest.Run(t, func(t testing.TB) {
+		const batches = 900
+		fsys := faultfs.New(vfs.OS())
+		b := brokertest.New(t, broker.Config{FS: fsys}, t.TempDir(), "log.retention.ms", "-1").MustStart()
+		client := b.Dial()
+		client.CreateTopic("t", 3)
+		for i := range int64(batches) {
+			result := client.Produce("t", int32(i%3), kafkatest.Batch(t, 0, at(1+i, "k", "v")))
+			kafkatest.WantCode(t, "Produce", result.ErrorCode, nil)
+		}
+		caller := brokertest.Part[*relay.Registry](b).NewCaller(api.Anonymous(), netip.MustParseAddrPort("127.0.0.1:1"))
+		fsys.Record()
+		found, err := recordview.Search(t.Context(), caller,
+			protocol.SearchQuery{Source: protocol.Source{Topic: "t", Cut: 10}, Limit: 1000, Key: []byte("k")})
+		brokertest.Must(t, err)
+		reads := 0
+		for _, op := range fsys.Transcript() {
+			if op.Kind == faultfs.Read {
+				reads++
+			}
+		}
+		newestFirst := func(a, b protocol.Record) int { return int(b.Timestamp - a.Timestamp) }
+		if len(found.Records) != batches || !slices.IsSortedFunc(found.Records, newestFirst) || reads > batches/2 {
+			t.Errorf("%d matches took %d reads, or are out of order", len(found.Records), reads)
 		}
 	})
 }

@@ -23,6 +23,7 @@ const (
 type turn struct {
 	end    int64 // of scan.scanned
 	rival  int64 // a match that ranks after it ends the turn, because another partition may have a newer one
+	least  int   // but not before the turn has this many matches
 	paused bool  // a limit of the turn or of the step has left a batch unread
 }
 
@@ -35,18 +36,20 @@ type pending struct {
 	lastRank  int64 // of its last match
 	frontier  int64 // the best rank that its next match can have, as far as the next batch tells
 	turnBytes int64
+	least     int // see turn
 }
 
 // mergePartitions searches all partitions backward in time together: the one whose unread part is the newest has the
 // next turn. If the step ends early, it keeps only the matches that no partition can precede any more, and returns the
-// rank up to which that is so. A partition is not read beyond a match that has to wait, so little is read twice.
+// rank up to which that is so. A partition is read only a little beyond a match that has to wait, so
+// little is read twice.
 func (s *scan) mergePartitions(t *replica.Topic, partitions []progress) (frontier *int64, unordered bool) {
 	all := s.openAll(t, partitions)
 	queue := slices.Clone(all)
 	for len(queue) > 0 && !s.exhausted && s.selected.admits(queue[0].frontier) {
 		p := queue[0]
 		queue = queue[1:]
-		limits := turn{end: s.scanned + p.turnBytes, rival: math.MaxInt64}
+		limits := turn{end: s.scanned + p.turnBytes, rival: math.MaxInt64, least: p.least}
 		if len(queue) > 0 {
 			limits.rival = queue[0].frontier
 		}
@@ -56,7 +59,8 @@ func (s *scan) mergePartitions(t *replica.Topic, partitions []progress) (frontie
 		}
 		p.lastRank, p.turnBytes = s.lastRank, min(p.turnBytes*turnGrowth, maxScanBytes)
 		if p.lastRank > limits.rival {
-			p.turnBytes = firstTurnBytes
+			// Partitions whose matches alternate would change at every batch, and each change reads a new window.
+			p.turnBytes, p.least = firstTurnBytes, min(max(2*p.least, 1), s.limit()/(2*len(all)))
 		}
 		p.frontier = s.frontierOf(p)
 		place := sort.Search(len(queue), func(i int) bool { return queue[i].frontier > p.frontier })

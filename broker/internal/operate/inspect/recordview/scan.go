@@ -189,7 +189,8 @@ func (s *scan) open(l wholelog.Log, offset, since int64) (err error) {
 // mayGoOn reports whether another batch may be read. The first always may, so that every step makes progress.
 func (s *scan) mayGoOn() bool {
 	s.exhausted = s.scanned > 0 && (s.scanned >= s.ScanBytes || s.isLate())
-	s.turn.paused = s.exhausted || s.scanned >= s.turn.end || s.lastRank > s.turn.rival
+	overtaken := s.lastRank > s.turn.rival && len(s.found) >= s.turn.least
+	s.turn.paused = s.exhausted || s.scanned >= s.turn.end || overtaken
 	return !s.turn.paused
 }
 
