@@ -196,3 +196,10 @@ func (a *allowances) hasBeenAtRisk() bool {
 	defer a.mu.Unlock()
 	return a.everAtRisk
 }
+
+// presentRisks returns the risks since the last audit.
+func (a *allowances) presentRisks() risk {
+	a.mu.Lock()
+	defer a.mu.Unlock()
+	return a.risks
+}

@@ -379,19 +379,28 @@ func (r *drawnRun) awaitNewRecords(since time.Time) {
 			return err
 		})
 	}
-	for _, h := range r.histories() {
-		await(ErrUnavailable, "writing after the round", func() error {
-			if sent, cause := h.waiting(); cause != nil || sent.Before(since) {
-				return fmt.Errorf("%s has taken no write: %v", h.name, cause)
-			}
-			return nil
-		})
+	for _, t := range r.live {
+		for _, h := range t.histories() {
+			await(ErrUnavailable, "writing after the round", func() error { return r.checkWritten(t, h, since) })
+		}
 	}
 	for _, t := range r.live {
 		for _, c := range t.consumers {
 			await(ErrStuck, "reading a new record", func() error { return c.checkProgress(since) })
 		}
 	}
+}
+
+// checkWritten requires that a partition has taken a write since a time. The operator looks into a refused transaction.
+func (r *drawnRun) checkWritten(t *drawnTopic, h *history, since time.Time) error {
+	sent, cause := h.waiting()
+	if cause == nil && !sent.Before(since) {
+		return nil
+	}
+	if isFenced(cause) {
+		cause = errors.Join(cause, r.endHanging(t, h))
+	}
+	return fmt.Errorf("%s has taken no write: %v", h.name, cause)
 }
 
 // auditTopic checks the records of a topic, and that a loss was reported.

@@ -20,6 +20,7 @@ const (
 	resetToEnd         excuse = "a consumer that has missed a record resets to the end"
 	storedAgain        excuse = "a retry after the deletion of a delayed record stores it again"
 	gapInStore         excuse = "the log start passes a gap that only a failing store has"
+	lostMarker         excuse = "a transaction of version 1 hangs after a loss until the operator ends it"
 	erasureWithoutRoom excuse = "erasure waits for room"
 
 	// These are about warnings.
@@ -44,7 +45,7 @@ const (
 func allExcuses() (names []string) {
 	for _, e := range []excuse{
 		requestedElection, earlierAttempt, passedInGap, hiddenByTrim, resetToEnd, storedAgain, gapInStore,
-		erasureWithoutRoom, damagedNode, unrecordedDeletion, stillSetAside, unreplayedRecords,
+		lostMarker, erasureWithoutRoom, damagedNode, unrecordedDeletion, stillSetAside, unreplayedRecords,
 		movedAfterCrash, idleConnection, trimmedWaiting, overtakenConsumer, loweredSegments, tinyOffsetSegments,
 		earlyDeletion, jobWithoutRoom, compactedQueue, movedReplicaGone, remoteMetadataAway,
 	} {

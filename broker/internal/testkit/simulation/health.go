@@ -17,20 +17,25 @@ import (
 // locksQuietTime is longer than the locks of any drawn queue.
 const locksQuietTime = 45 * time.Second
 
-// problems returns what health reports for the cluster.
-func (r *drawnRun) problems() (problem.List, error) {
-	scope, err := json.Marshal(problem.Scope{All: true})
+// question asks the next node what a command of gregor would.
+func (r *drawnRun) question(name string, subject, answer any) error {
+	body, err := json.Marshal(subject)
 	if err != nil {
-		return nil, err
+		return err
 	}
 	node := r.admin.anyNode()
-	req := &protocol.QuestionRequest{Name: string(protocol.ClusterProblems), Body: scope}
+	req := &protocol.QuestionRequest{Name: name, Body: body}
 	resp, err := ask[*protocol.QuestionResponse](r.ctx, r.admin, node, auditTimeout, req)
 	if err != nil {
-		return nil, err
+		return err
 	}
+	return errors.Join(refusal(node, resp.ErrorCode), json.Unmarshal(resp.Body, answer))
+}
+
+// problems returns what health reports for the cluster.
+func (r *drawnRun) problems() (problem.List, error) {
 	var problems problem.List
-	err = errors.Join(refusal(node, resp.ErrorCode), json.Unmarshal(resp.Body, &problems))
+	err := r.question(string(protocol.ClusterProblems), problem.Scope{All: true}, &problems)
 	return problems, err
 }
 

@@ -137,9 +137,9 @@ func (r *drawnRun) mayHaveShortened(t *drawnTopic, h *history, causes cause) boo
 	return isHit && !isAlone
 }
 
-// settleLosses returns the causes for which a partition may have lost its end in this round, given those that were
+// causesOfLoss returns the causes for which a partition may have lost its end in this round, given those that were
 // permitted.
-func (r *drawnRun) settleLosses(t *drawnTopic, h *history, permitted risk) risk {
+func (r *drawnRun) causesOfLoss(t *drawnTopic, h *history, permitted risk) risk {
 	happened := permitted &^ (ofUncleanElection | ofUnsyncedWrites)
 	if h.allowed.isUnsynced() && r.mayHaveShortened(t, h, byPowerCut|byDiskError) {
 		happened |= ofUnsyncedWrites
@@ -147,12 +147,18 @@ func (r *drawnRun) settleLosses(t *drawnTopic, h *history, permitted risk) risk 
 	if r.mayHaveShortened(t, h, byDamage) {
 		happened |= ofUnknownEnd
 	}
+	if h.setbacksSoFar().elected {
+		happened |= ofUncleanElection
+	}
+	return happened
+}
+
+// settleLosses ends the round for a partition, and returns the causes for which it may lack records.
+func (r *drawnRun) settleLosses(t *drawnTopic, h *history, permitted risk) risk {
+	happened := r.causesOfLoss(t, h, permitted)
 	h.mu.Lock()
 	defer h.mu.Unlock()
 	s := &h.setbacks
-	if s.elected {
-		happened |= ofUncleanElection
-	}
 	s.requested, s.elected = false, false
 	s.inRound, s.inRun = happened, s.inRun|happened
 	return happened &^ ofUnknownEnd

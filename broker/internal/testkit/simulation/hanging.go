@@ -1,0 +1,104 @@
+package simulation
+
+import (
+	"errors"
+	"fmt"
+	"slices"
+
+	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"gregor/broker/internal/testkit/kafkatest"
+	"gregor/internal/protocol"
+)
+
+// ErrNeedlessHang is the violation of a transaction that waits for the operator, although it has version 2, or nothing
+// has happened to its partition that can lose a marker.
+var ErrNeedlessHang = errors.New("a hanging transaction without a cause")
+
+// endHanging ends a transaction whose outcome a partition has lost, as docs/reference/groups.md tells the operator to.
+// It does nothing unless gregor explain txn asks for that.
+func (r *drawnRun) endHanging(t *drawnTopic, h *history) error {
+	var report protocol.TxnReport
+	if err := r.question(string(protocol.ExplainTxn), protocol.Subject{}, &report); err != nil {
+		return err
+	}
+	for _, txn := range report.Transactions {
+		i := slices.IndexFunc(txn.Partitions, func(p protocol.HeldPartition) bool {
+			return p.Topic == h.topic && p.Partition == h.index
+		})
+		if i < 0 || txn.Status != protocol.TxnHanging || !txn.Uncertain {
+			continue
+		}
+		if !r.journal.excuses(lostMarker, r.draw.has(firstTransactions) && r.mayHaveLostMarker(t, h)) {
+			r.failf("%w: %s", ErrNeedlessHang, txn.Text)
+			return nil
+		}
+		return r.writeMarker(h, txn.Partitions[i], txn.ProducerID)
+	}
+	return nil
+}
+
+// mayHaveLostMarker reports whether a partition may have lost its end in this round. The round before counts too,
+// because a transaction can stay open during its checks.
+func (r *drawnRun) mayHaveLostMarker(t *drawnTopic, h *history) bool {
+	return r.causesOfLoss(t, h, t.allowed.presentRisks())|h.setbacksSoFar().inRound != 0
+}
+
+// writeMarker does what gregor cluster txn commit or abort does, with the outcome that the writer knows.
+func (r *drawnRun) writeMarker(h *history, held protocol.HeldPartition, producerID int64) error {
+	open, err := r.describeProducer(held, producerID)
+	if err != nil {
+		return err
+	}
+	got := reading{from: max(held.LastStable, held.Behind)}
+	if err := r.readToEnd(held.Leader, h.partition, &got); err != nil {
+		return err
+	}
+	commit, err := h.hasCommitted(got)
+	if err != nil {
+		return err
+	}
+	r.journal.printf("end the hanging transaction at offset %d of %s, commit: %t", open.CurrentTxnStartOffset, h.name, commit)
+	req := kafkatest.MarkerRequest(h.topic, producerID, int16(open.ProducerEpoch), max(open.CoordinatorEpoch, 0), commit)
+	req.Markers[0].Topics[0].Partitions = []int32{h.index}
+	protocol.HangingAbort{StartOffset: open.CurrentTxnStartOffset, LastSequence: open.LastSequence}.Restrict(req)
+	resp, err := ask[*kmsg.WriteTxnMarkersResponse](r.ctx, r.admin, held.Leader, operatorTimeout, req)
+	if err != nil {
+		return err
+	}
+	return refusal(held.Leader, resp.Markers[0].Topics[0].Partitions[0].ErrorCode)
+}
+
+type activeProducer = kmsg.DescribeProducersResponseTopicPartitionActiveProducer
+
+func (r *drawnRun) describeProducer(held protocol.HeldPartition, id int64) (activeProducer, error) {
+	req := kmsg.NewPtrDescribeProducersRequest()
+	req.Topics = []kmsg.DescribeProducersRequestTopic{{Topic: held.Topic, Partitions: []int32{held.Partition}}}
+	resp, err := ask[*kmsg.DescribeProducersResponse](r.ctx, r.admin, held.Leader, operatorTimeout, req)
+	if err != nil {
+		return activeProducer{}, err
+	}
+	for _, p := range resp.Topics[0].Partitions[0].ActiveProducers {
+		if p.ProducerID == id && p.CurrentTxnStartOffset >= 0 {
+			return p, nil
+		}
+	}
+	return activeProducer{}, fmt.Errorf("%s lists no open transaction of producer %d", hostName(held.Leader), id)
+}
+
+// hasCommitted reports whether the writer has requested the commit of the records in a reading. They must all belong to
+// transactions of one outcome, since one marker ends them.
+func (h *history) hasCommitted(r reading) (bool, error) {
+	h.mu.Lock()
+	defer h.mu.Unlock()
+	seen, err := h.decode(r)
+	outcomes := map[visibility]bool{}
+	for e := range seen {
+		outcomes[e.visibility] = true
+	}
+	commit := outcomes[visible] || outcomes[undecided]
+	if commit && outcomes[withheld] {
+		return false, fmt.Errorf("%w: %s has committed and aborted records in one open transaction", ErrRecords, h.name)
+	}
+	return commit, err
+}
