@@ -3,6 +3,7 @@ package repair
 import (
 	"context"
 	"errors"
+	"fmt"
 	"slices"
 	"syscall"
 	"time"
@@ -11,6 +12,7 @@ import (
 	"gregor/broker/internal/replication/election"
 	"gregor/broker/internal/replication/replica"
 	"gregor/internal/files/osfile"
+	"gregor/internal/problem/advice"
 	"gregor/log"
 )
 
@@ -87,7 +89,8 @@ func (r *Repairer) suspendDamaged(p *replica.Partition, damage error) bool {
 	if !l.Active() || slices.Contains(l.ISR, r.nodeID) && len(others) < needed {
 		if r.noSuccessor.Allow() {
 			r.logger.Error(symptom+", but the other in-sync replicas are too few to do without it; "+
-				"it serves what it can read", "partition", p.ID().String(), "error", damage)
+				"it serves what it can read", "partition", p.ID().String(), "error", damage,
+				"fix", AwaitRebuild(p).String())
 		}
 		return false
 	}
@@ -95,6 +98,19 @@ func (r *Repairer) suspendDamaged(p *replica.Partition, damage error) bool {
 		"partition", p.ID().String(), "error", damage)
 	r.suspend(&faultyReplica{id: p.ID(), topicID: p.Topic.ID, kind: damagedInUse, cause: damage})
 	return true
+}
+
+// AwaitRebuild says what the rebuild of a replica waits for.
+func AwaitRebuild(p *replica.Partition) advice.Text {
+	const wait = "the replica is rebuilt as soon as the other in-sync replicas meet min.insync.replicas without it"
+	others := len(p.Leadership().Replicas) - 1
+	if others < 1 || others >= p.MinISR() {
+		return advice.Text{wait}
+	}
+	lower := advice.Command("topic alter", advice.Operand(p.Topic.Name),
+		"-c", fmt.Sprint("min.insync.replicas=", others))
+	return advice.Textf("%s; the partition has too few replicas for that, so run %s and set it back afterwards",
+		wait, lower)
 }
 
 // suspend takes a replica out of service. The caller holds the topic's lock.

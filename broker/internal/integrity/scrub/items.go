@@ -10,6 +10,7 @@ import (
 
 	"gregor/broker/internal/core/decision"
 	"gregor/broker/internal/core/prose"
+	"gregor/broker/internal/integrity/repair"
 	"gregor/broker/internal/replication/replica"
 	"gregor/internal/config/systemtopic"
 	"gregor/internal/problem/advice"
@@ -61,7 +62,7 @@ func (s *Scrubber) damageItem(p *replica.Partition, segments []*damagedSegment, 
 	}
 	if slices.ContainsFunc(segments, func(d *damagedSegment) bool { return d.rebuild }) {
 		item.Stake = fmt.Sprintf("offsets %s are damaged, and cannot be repaired in place", describePlaces(all))
-		item.Choices = []decision.Choice{decision.Advicef("wait: %s", awaitRebuild(p))}
+		item.Choices = []decision.Choice{decision.Advicef("wait: %s", repair.AwaitRebuild(p))}
 		return item
 	}
 	if l.Replicated() && len(down) > 0 {

@@ -13,6 +13,7 @@ import (
 
 	"gregor/broker/internal/core/decision"
 	"gregor/broker/internal/core/prose"
+	"gregor/broker/internal/integrity/repair"
 	"gregor/broker/internal/replication/replica"
 	"gregor/internal/config/systemtopic"
 	"gregor/internal/problem"
@@ -28,19 +29,6 @@ const repairShown = time.Hour
 const maxNamed = 20
 
 const restoreFile = "stop the broker and restore the file from a backup"
-
-// awaitRebuild says what the rebuild of a replica waits for.
-func awaitRebuild(p *replica.Partition) advice.Text {
-	const wait = "the replica is rebuilt as soon as the other in-sync replicas meet min.insync.replicas without it"
-	others := len(p.Leadership().Replicas) - 1
-	if others < 1 || others >= p.MinISR() {
-		return advice.Text{wait}
-	}
-	lower := advice.Command("topic alter", advice.Operand(p.Topic.Name),
-		"-c", fmt.Sprint("min.insync.replicas=", others))
-	return advice.Textf("%s; the partition has too few replicas for that, so run %s and set it back afterwards",
-		wait, lower)
-}
 
 // isUnreadable reports whether the disk has failed to read d. That can pass, and says nothing about the bytes.
 func isUnreadable(d log.Damage) bool { return errors.Is(d.Err, syscall.EIO) }
@@ -60,7 +48,7 @@ func describe(p *replica.Partition, d log.Damage, left []log.Damage, source int3
 	fix := fixFor(p, d, left)
 	switch {
 	case errors.Is(why, errNoPatch):
-		fix = awaitRebuild(p)
+		fix = repair.AwaitRebuild(p)
 	case !errors.Is(why, errAlone):
 		fix = advice.Textf("it is repaired as soon as one does, and if all are damaged there, %s", fix)
 	}

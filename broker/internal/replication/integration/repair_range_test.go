@@ -2,6 +2,7 @@ package integration_test
 
 import (
 	"fmt"
+	"log/slog"
 	"os"
 	"path/filepath"
 	"strings"
@@ -191,6 +192,31 @@ func TestEmptyReplicaDoesNotConfirmAStart(t *testing.T) {
 			c.wantRepaired("first", "second")
 		})
 	}
+}
+
+func TestNeededReplicaWithoutItsOldestSegmentNamesTheFix(t *testing.T) {
+	brokertest.Run(t, func(t testing.TB) {
+		c := startClusterWith(t, []int32{2, 1}, "segment.bytes", "100", "min.insync.replicas", "2")
+		c.awaitRange(0, 2)
+		c.Brokers[1].Stop()
+		c.WaitForISR(topic, 0, 2)
+		c.checkpoint(1, "log-start", "0")
+		c.removeSegments(1, 0)
+		brokertest.Must(t, os.Remove(filepath.Join(c.dir(1), "leader-epoch-checkpoint")))
+		var logged kafkatest.LogBuffer
+		c.StartWith(1, broker.Config{Logger: slog.New(slog.NewTextHandler(&logged, nil))})
+		waittest.Until(t, func() error {
+			if !strings.Contains(logged.String(), "gregor topic alter "+topic+" -c min.insync.replicas=1") {
+				return fmt.Errorf("the log does not name the fix:\n%s", logged.String())
+			}
+			return nil
+		})
+
+		code := c.Brokers[2].Dial().SetTopicConfig(topic, "min.insync.replicas", "1")
+		kafkatest.WantCode(t, "lowering the minimum", code, nil)
+		c.awaitRange(0, 2)
+		c.wantRepaired("first", "second")
+	})
 }
 
 func TestReplicasWithoutManifestsConfirmTheirStart(t *testing.T) {

@@ -117,7 +117,8 @@ func (r *drawnRun) actOn(w warning) {
 	case w.is("segment is damaged", "replica is damaged"):
 		// Only a drawn topic can have a minimum as high as its replicas.
 		topic, _, _ := strings.Cut(w.partition(), "-")
-		if r.drawnReplicas[topic] > 0 && strings.Contains(w["msg"]+w["error"], "the partition has too few replicas for that") {
+		asks := strings.Contains(w["msg"]+w["error"]+w["fix"], "the partition has too few replicas for that")
+		if r.drawnReplicas[topic] > 0 && asks {
 			go r.lowerMinISR(topic)
 		}
 	}
