@@ -267,3 +267,28 @@ func TestMatchesThatAlternateBetweenPartitionsAreReadInRuns(t *testing.T) {
 		}
 	})
 }
+
+// What a step has read beyond the other partitions is read again by the next step, and a quota charges for it twice.
+func TestShortStepsDoNotRunFarAheadInOnePartition(t *testing.T) {
+	brokertest.Run(t, func(t testing.TB) {
+		const batches, rate = 900, 12_000
+		b := brokertest.New(t, broker.Config{}, t.TempDir(), "log.retention.ms", "-1").MustStart()
+		client := b.Dial()
+		client.CreateTopic("t", 6)
+		record := at(0, "k", strings.Repeat("v", 300))
+		for i := range batches {
+			record.Timestamp++
+			result := client.Produce("t", int32(i%6), kafkatest.Batch(t, 0, record))
+			kafkatest.WantCode(t, "Produce", result.ErrorCode, nil)
+		}
+		client.SetQuota(relay.ConsoleClientID, quota.Consume, rate)
+		caller := brokertest.Part[*relay.Registry](b).NewCaller(api.Anonymous(), netip.MustParseAddrPort("127.0.0.1:1"))
+		found, err := recordview.Search(t.Context(), caller,
+			protocol.SearchQuery{Source: protocol.Source{Topic: "t", Cut: 10}, Limit: 1000, Key: []byte("k")})
+		brokertest.Must(t, err)
+		read := rate * 10 / len(kafkatest.Batch(t, 0, record)) // a step may use ten seconds of its quota
+		if len(found.Records) < read*9/10 {
+			t.Errorf("a step that reads %d matches keeps only %d", read, len(found.Records))
+		}
+	})
+}

@@ -41,8 +41,8 @@ type pending struct {
 
 // mergePartitions searches all partitions backward in time together: the one whose unread part is the newest has the
 // next turn. If the step ends early, it keeps only the matches that no partition can precede any more, and returns the
-// rank up to which that is so. A partition is read only a little beyond a match that has to wait, so
-// little is read twice.
+// rank up to which that is so. A partition is read only a little beyond a match that has to wait, so little is read
+// twice.
 func (s *scan) mergePartitions(t *replica.Topic, partitions []progress) (frontier *int64, unordered bool) {
 	all := s.openAll(t, partitions)
 	queue := slices.Clone(all)

@@ -189,7 +189,9 @@ func (s *scan) open(l wholelog.Log, offset, since int64) (err error) {
 // mayGoOn reports whether another batch may be read. The first always may, so that every step makes progress.
 func (s *scan) mayGoOn() bool {
 	s.exhausted = s.scanned > 0 && (s.scanned >= s.ScanBytes || s.isLate())
-	overtaken := s.lastRank > s.turn.rival && len(s.found) >= s.turn.least
+	// What is still ahead at the end of a step is read again, so the others get most of the step to catch up.
+	mayRunAhead := len(s.found) < s.turn.least && s.scanned < s.ScanBytes/4
+	overtaken := s.lastRank > s.turn.rival && !mayRunAhead
 	s.turn.paused = s.exhausted || s.scanned >= s.turn.end || overtaken
 	return !s.turn.paused
 }
