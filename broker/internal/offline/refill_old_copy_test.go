@@ -96,6 +96,43 @@ func TestLogWithoutRecordsCatchesUpFromTheBucket(t *testing.T) {
 	})
 }
 
+func TestOldCopyFollowsTheTrimsOfItsBackup(t *testing.T) {
+	// A copy whose last record the backup no longer has cannot be continued, and waits for a repair.
+	for firstTrim, want := range map[int64]string{0: "[]", 1: "[kept later]"} {
+		brokertest.Subtest(t, fmt.Sprint("copy starts at ", firstTrim), func(t testing.TB) {
+			s := newContinuousSite(t)
+			c := brokertest.NewCluster(t, 2, s.settings()...).OnZooKeeper()
+			c.Start(0)
+			c.StartWith(1, broker.Config{})
+			c.CreateTopic("t", []int32{1})
+			b := c.WaitForISR("t", 0, 1)
+			start := func() {
+				c.StartWith(1, c.Configs[1])
+				b = c.WaitForISR("t", 0, 1)
+			}
+			trim := func(before int64) {
+				resp := kafkatest.Do[*kmsg.DeleteRecordsResponse](b.Dial(), 2, kafkatest.DeleteRecordsRequest("t", 0, before))
+				kafkatest.WantCode(t, "trim", resp.Topics[0].Partitions[0].ErrorCode, nil)
+			}
+			s.put(b, "t", "a")
+			trim(firstTrim)
+			b.Stop()
+			putBack := s.snapshot(b.DataDir())
+
+			start()
+			s.put(b, "t", "secret", "kept")
+			s.awaitBackup()
+			trim(2)
+			s.put(b, "t", "later")
+			s.awaitBackup()
+			b.Stop()
+			putBack()
+			start()
+			s.want("records", s.values(b, "t"), want)
+		})
+	}
+}
+
 func TestOldCopyOfADirectoryCatchesUpFromTheBucket(t *testing.T) {
 	brokertest.Run(t, func(t testing.TB) {
 		s := newContinuousSite(t)

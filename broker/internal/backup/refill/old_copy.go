@@ -1,7 +1,9 @@
 package refill
 
 import (
+	"cmp"
 	"context"
+	"errors"
 	"fmt"
 	"math"
 	"slices"
@@ -102,6 +104,9 @@ func (r *Refiller) catchUpOldCopy(ctx context.Context, s source, t target, store
 		err = r.replace(ctx, s, t, p, nil)
 	} else if err == nil {
 		err = extend(ctx, s, t, p)
+	}
+	if err == nil || errors.Is(err, errNoPrefix) { // the copy is older than the trims since, too
+		err = cmp.Or(r.followStart(t, p), err)
 	}
 	if ctx.Err() != nil {
 		return fmt.Errorf("%s ends below its backup, and reading the rest was interrupted; check the store, and start "+
