@@ -97,8 +97,8 @@ func TestLogWithoutRecordsCatchesUpFromTheBucket(t *testing.T) {
 }
 
 func TestOldCopyFollowsTheTrimsOfItsBackup(t *testing.T) {
-	// A copy whose last record the backup no longer has cannot be continued, and waits for a repair.
-	for firstTrim, want := range map[int64]string{0: "[]", 1: "[kept later]"} {
+	// A copy whose last record the backup no longer has may hold other records, so it keeps them until a repair.
+	for firstTrim, want := range map[int64]string{0: "[a]", 1: "[kept later]"} {
 		brokertest.Subtest(t, fmt.Sprint("copy starts at ", firstTrim), func(t testing.TB) {
 			s := newContinuousSite(t)
 			c := brokertest.NewCluster(t, 2, s.settings()...).OnZooKeeper()

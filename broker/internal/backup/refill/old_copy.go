@@ -1,9 +1,7 @@
 package refill
 
 import (
-	"cmp"
 	"context"
-	"errors"
 	"fmt"
 	"math"
 	"slices"
@@ -105,8 +103,8 @@ func (r *Refiller) catchUpOldCopy(ctx context.Context, s source, t target, store
 	} else if err == nil {
 		err = extend(ctx, s, t, p)
 	}
-	if err == nil || errors.Is(err, errNoPrefix) { // the copy is older than the trims since, too
-		err = cmp.Or(r.followStart(t, p), err)
+	if err == nil { // only now is it known that the backup's trims were of these records
+		err = r.followStart(t, p)
 	}
 	if ctx.Err() != nil {
 		return fmt.Errorf("%s ends below its backup, and reading the rest was interrupted; check the store, and start "+
