@@ -92,6 +92,9 @@ func (r *QuestionResponse) GetVersion() int16 { return r.Version }
 // IsFlexible implements kmsg.Response.
 func (*QuestionResponse) IsFlexible() bool { return false }
 
+// Throttle implements kmsg.ThrottleResponse. The pause follows the response.
+func (r *QuestionResponse) Throttle() (int32, bool) { return r.ThrottleMillis, true }
+
 // RequestKind implements kmsg.Response.
 func (r *QuestionResponse) RequestKind() kmsg.Request { return &QuestionRequest{Version: r.Version} }
 

@@ -6,10 +6,12 @@ import (
 	"testing"
 
 	"github.com/twmb/franz-go/pkg/kadm"
+	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"gregor/cmd/gregor/internal/clitest"
 	"gregor/cmd/gregor/internal/clitest/embedtest"
+	"gregor/cmd/gregor/internal/command/find"
 	"gregor/cmd/gregor/internal/command/group"
 	"gregor/cmd/gregor/internal/command/produce"
 	"gregor/cmd/gregor/internal/command/topic"
@@ -60,12 +62,18 @@ func TestAnotherClientsChangeIsNotTakenForTheLostOne(t *testing.T) {
 func TestThrottleThatOutlastsTheTimeoutIsNoOutage(t *testing.T) {
 	b := embedtest.StartBroker(t, "quota.window.num=2")
 	b.CreateTopic("orders", 1)
+	b.Produce(&kgo.Record{Topic: "orders", Value: []byte("oldest")})
 	_, err := b.Admin.AlterClientQuotas(t.Context(), []kadm.AlterClientQuotaEntry{{
 		Entity: kadm.ClientQuotaEntity{{Type: "client-id"}},
-		Ops:    []kadm.AlterClientQuotaOp{{Key: "producer_byte_rate", Value: 200_000}},
+		Ops: []kadm.AlterClientQuotaOp{
+			{Key: "producer_byte_rate", Value: 200_000}, {Key: "consumer_byte_rate", Value: 200_000},
+		},
 	}})
 	clitest.Check(t, err)
 	command := b.Command(produce.Command)
 	command.Stdin = strings.Repeat(strings.Repeat("x", 999)+"\n", 1100)
 	command.Output("orders", "--timeout", "2s")
+
+	// A search begins with the newest records, and is throttled for them before it gets to the oldest.
+	b.Command(find.Command).Prints("oldest", "orders", "--text", "oldest", "--timeout", "2s")
 }
