@@ -13,6 +13,7 @@ import (
 	"gregor/cmd/gregor/internal/clitest/embedtest"
 	"gregor/cmd/gregor/internal/command/find"
 	"gregor/cmd/gregor/internal/command/group"
+	"gregor/cmd/gregor/internal/command/health"
 	"gregor/cmd/gregor/internal/command/produce"
 	"gregor/cmd/gregor/internal/command/topic"
 )
@@ -76,4 +77,8 @@ func TestThrottleThatOutlastsTheTimeoutIsNoOutage(t *testing.T) {
 
 	// A search begins with the newest records, and is throttled for them before it gets to the oldest.
 	b.Command(find.Command).Prints("oldest", "orders", "--text", "oldest", "--timeout", "2s")
+
+	// This search ends before its pause, which falls on the next command with the same client id.
+	b.Command(find.Command).Output("orders", "--text", "x", "--count", "1100")
+	b.Command(health.Command).Output("--timeout", "2s")
 }

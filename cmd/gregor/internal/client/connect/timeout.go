@@ -50,6 +50,11 @@ func (o *Options) WithTimeout(parent context.Context) (context.Context, context.
 	return o.throttles.withTimeout(parent, o.Timeout)
 }
 
+// WithThirdOfTimeout is WithTimeout for a request that must leave time for others.
+func (o *Options) WithThirdOfTimeout(parent context.Context) (context.Context, context.CancelFunc) {
+	return o.throttles.withTimeout(parent, o.Timeout/3)
+}
+
 func (l *throttleLog) withTimeout(parent context.Context, timeout time.Duration) (context.Context, context.CancelFunc) {
 	running, end := context.WithCancelCause(parent)
 	before, _ := l.times()

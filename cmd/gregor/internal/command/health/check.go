@@ -8,7 +8,6 @@ import (
 	"reflect"
 	"slices"
 	"strings"
-	"time"
 
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
@@ -93,9 +92,9 @@ func check(ctx context.Context, connection *connect.Options, c criteria) (report
 		if metadata, err = kmsg.NewPtrMetadataRequest().RequestWith(ctx, seed); err != nil {
 			continue
 		}
-		r, err = examine(ctx, seed, metadata, c, connection.Timeout/3)
+		r, err = examine(ctx, seed, metadata, c, connection.WithThirdOfTimeout)
 		if err == nil && c.replicated {
-			r, err = confirmReplicated(ctx, seed, r, connection.Timeout/3)
+			r, err = confirmReplicated(ctx, seed, r, connection.WithThirdOfTimeout)
 		}
 		var status protocol.BackupStatus
 		_ = question.AskBroker(ctx, seed, protocol.DescribeBackup, struct{}{}, &status) // not every broker or user has it
@@ -111,9 +110,12 @@ func check(ctx context.Context, connection *connect.Options, c criteria) (report
 	return r, nil
 }
 
+// limiter gives a request its own time limit.
+type limiter func(context.Context) (context.Context, context.CancelFunc)
+
 // examine judges the cluster by its metadata and by further requests to the broker that has sent it.
 func examine(
-	ctx context.Context, seed kmsg.Requestor, metadata *kmsg.MetadataResponse, c criteria, quorumLimit time.Duration,
+	ctx context.Context, seed kmsg.Requestor, metadata *kmsg.MetadataResponse, c criteria, quorumLimit limiter,
 ) (r report, err error) {
 	c.ready = c.ready || c.replicated
 	r, view := assess(metadata)
@@ -132,11 +134,11 @@ func examine(
 }
 
 // askQuorum returns nil if the broker has no quorum or does not describe it.
-func askQuorum(ctx context.Context, broker kmsg.Requestor, limit time.Duration) *topology.Quorum {
+func askQuorum(ctx context.Context, broker kmsg.Requestor, limit limiter) *topology.Quorum {
 	if ctx.Err() != nil { // a timeout would be blamed on the quorum
 		return nil
 	}
-	ctx, cancel := context.WithTimeout(ctx, limit)
+	ctx, cancel := limit(ctx)
 	defer cancel()
 	quorum, _ := topology.AskQuorum(ctx, broker)
 	return quorum

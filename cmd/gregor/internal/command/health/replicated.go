@@ -3,7 +3,6 @@ package health
 import (
 	"context"
 	"errors"
-	"time"
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 
@@ -14,7 +13,7 @@ import (
 
 // confirmReplicated adds the brokers' verdict to a report that has passed. If they find their replicas in sync and the
 // report does not, it is made again, because its metadata is older than their verdict.
-func confirmReplicated(ctx context.Context, seed kmsg.Requestor, r report, quorumLimit time.Duration) (report, error) {
+func confirmReplicated(ctx context.Context, seed kmsg.Requestor, r report, quorumLimit limiter) (report, error) {
 	if err := r.checkReplicated(ctx, seed); err != nil || len(r.UnderReplicated) == 0 && !r.List.Unavailable() {
 		return r, err
 	}
