@@ -42,7 +42,11 @@ func TestLyingLengths(t *testing.T) {
 // TestFlood: many connections that really send big frames are held to a total; everybody is answered in the end.
 func TestFlood(t *testing.T) {
 	const limit, flood = int64(64 << 20), 64
-	b := harness.Start(t, harness.Config{Set: []string{"queued.max.request.bytes=67108864", "socket.request.max.bytes=20000000"}})
+	b := harness.Start(t, harness.Config{
+		Set: []string{"queued.max.request.bytes=67108864", "socket.request.max.bytes=20000000"},
+		// Otherwise half of the peak is garbage, whose amount depends on when the collector gets the CPU.
+		Env: []string{"GOGC=25"},
+	})
 	w := startWitness(t, b)
 	before := b.RSS(t)
 	big := frame(3, produceRequest(1, "nobody-has-this-topic", map[int32][]byte{0: make([]byte, 16<<20)}))
@@ -63,7 +67,7 @@ func TestFlood(t *testing.T) {
 	if harness.Foreign(t, "memory under a flood of requests with queued.max.request.bytes") {
 		return
 	}
-	allowed := limit*4 + memorySlack // with what a garbage collector has not taken back yet
+	allowed := limit*3 + memorySlack // with what a garbage collector has not taken back yet
 	if peak > allowed && !harness.Race() {
 		t.Errorf("%d × 16 MiB of requests grew the broker by %d MiB, allowed %d", flood, peak>>20, allowed>>20)
 	}
