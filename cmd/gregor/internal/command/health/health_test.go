@@ -73,7 +73,7 @@ func TestCheckThatIsCutShortDoesNotPass(t *testing.T) {
 	ctx, cancel := context.WithCancel(t.Context())
 	defer cancel()
 	stale := &kmsg.MetadataResponse{Brokers: []kmsg.MetadataResponseBroker{{NodeID: 1}}}
-	if _, err := examine(ctx, expiring{cancel}, stale, criteria{strict: true}, context.WithCancel); err == nil {
+	if _, err := examine(ctx, expiring{cancel}, stale, criteria{strict: true}, unlimited); err == nil {
 		t.Error("the check passed without having asked the quorum")
 	}
 }
@@ -100,18 +100,18 @@ func TestReplicatedDoesNotWarnOfAReplicaThatHasCaughtUp(t *testing.T) {
 		}
 	}
 	broker := caughtUp{withISR(1, 2)}
-	r, err := examine(t.Context(), broker, withISR(1), criteria{replicated: true}, context.WithCancel)
+	r, err := examine(t.Context(), broker, withISR(1), criteria{replicated: true}, unlimited)
 	if err != nil || r.Impairment == "" {
 		t.Fatalf("before the replica has caught up: error %v, with the report %+v", err, r)
 	}
-	if r, err = confirmReplicated(t.Context(), broker, r, context.WithCancel); err != nil || r.Impairment != "" {
+	if r, err = confirmReplicated(t.Context(), broker, r, unlimited); err != nil || r.Impairment != "" {
 		t.Errorf("afterwards: error %v, with the report %+v", err, r)
 	}
 
 	electing := withISR(1, 2)
 	electing.Topics[0].Partitions[0].Leader = -1
-	r, _ = examine(t.Context(), broker, electing, criteria{replicated: true}, context.WithCancel)
-	if r, err = confirmReplicated(t.Context(), broker, r, context.WithCancel); err != nil || r.Impairment != "" {
+	r, _ = examine(t.Context(), broker, electing, criteria{replicated: true}, unlimited)
+	if r, err = confirmReplicated(t.Context(), broker, r, unlimited); err != nil || r.Impairment != "" {
 		t.Errorf("after an election: error %v, with the report %+v", err, r)
 	}
 }
@@ -132,7 +132,7 @@ func (b reporting) Request(_ context.Context, req kmsg.Request) (kmsg.Response, 
 
 func (b reporting) check(t *testing.T, strict bool) (output string, passed bool) {
 	metadata := &kmsg.MetadataResponse{Brokers: []kmsg.MetadataResponseBroker{{NodeID: 1}, {NodeID: 2}}}
-	r, err := examine(t.Context(), b, metadata, criteria{strict: strict}, context.WithCancel)
+	r, err := examine(t.Context(), b, metadata, criteria{strict: strict}, unlimited)
 	r.Healthy = err == nil
 	var page strings.Builder
 	clitest.Check(t, terminal.WritePage(&page, r.show))
@@ -193,9 +193,11 @@ func TestReadyFailsOnlyForOwnFaults(t *testing.T) {
 		problem.DiskFailing:     false, problem.CutOff: false, problem.FilesVanished: false,
 	} {
 		broker := reporting{{Kind: kind, Fails: true, Cause: "a fault"}}
-		r, err := examine(t.Context(), broker, metadata, criteria{ready: true}, context.WithCancel)
+		r, err := examine(t.Context(), broker, metadata, criteria{ready: true}, unlimited)
 		if passed := err == nil; passed != want || r.Impairment == "" || !r.List.Has(problem.OfflinePartitions) {
 			t.Errorf("%s: error %v, with the report %+v", kind.Name, err, r)
 		}
 	}
 }
+
+func unlimited(ctx context.Context) (context.Context, context.CancelFunc) { return ctx, func() {} }
