@@ -38,8 +38,8 @@ type Reader struct {
 	err       error
 
 	// The current batch.
-	entry   entry
-	wanted  Span // empty if the batch is hidden
+	entry   *entry // in the window
+	wanted  Span   // empty if the batch is hidden
 	outcome Outcome
 	started bool
 	located int // the position in the batch behind the last field that Locate has found
@@ -152,7 +152,7 @@ func (r *Reader) Err() error { return r.err }
 
 // Release lets go of the log and of large buffers. Call it before keeping a Reader for later.
 func (r *Reader) Release() {
-	r.log, r.key, r.entry, r.rest, r.wanted = nil, nil, entry{}, Span{}, Span{}
+	r.log, r.key, r.entry, r.rest, r.wanted = nil, nil, nil, Span{}, Span{}
 	r.records.Release()
 	r.window.release()
 }

@@ -58,9 +58,9 @@ func Since(l Log, millis int64, i Isolation) (int64, error) {
 }
 
 // BatchTime returns the largest timestamp of the batch that holds offset, or else of the next one. It reads only the
-// header, and reports false if it finds none.
+// header, so the checksum is left to whoever reads the batch. It reports false if it finds none.
 func BatchTime(l Log, offset int64) (millis int64, ok bool) {
-	slice, err := l.Fetch(log.FetchRequest{Offset: offset, Limit: log.ToHighWatermark, MinOne: true})
+	slice, err := l.Fetch(log.FetchRequest{Offset: offset, Limit: log.ToHighWatermark, MinOne: true, Unverified: true})
 	if err != nil {
 		return 0, false
 	}

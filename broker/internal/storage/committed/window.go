@@ -2,6 +2,7 @@ package committed
 
 import (
 	"cmp"
+	"encoding/binary"
 	"errors"
 	"fmt"
 	"math"
@@ -51,11 +52,11 @@ func (w *window) release() {
 	}
 }
 
-func (w *window) take(last bool) (e entry) {
+func (w *window) take(last bool) (e *entry) {
 	if n := len(w.entries) - 1; last {
-		e, w.entries = w.entries[n], w.entries[:n]
+		e, w.entries = &w.entries[n], w.entries[:n]
 	} else {
-		e, w.entries = w.entries[0], w.entries[1:]
+		e, w.entries = &w.entries[0], w.entries[1:]
 	}
 	return e
 }
@@ -167,7 +168,7 @@ func (w *window) read(l Log, offset int64, maxBytes int, sizeOf func(log.Slice) 
 			_ = l.Verify(offset, slice.Size) // reports the damage
 			return 0, false, err
 		}
-		return slice.Size, slices.ContainsFunc(w.all, func(e entry) bool { return e.producer >= 0 }), nil
+		return slice.Size, w.isTransactional(), nil
 	}
 	out, err := l.Fetch(log.FetchRequest{
 		Offset: offset, MaxBytes: maxBytes, Limit: log.ToHighWatermark, MinOne: true, Aborted: true, Trim: fill,
@@ -212,14 +213,14 @@ func (w *window) fill(slice log.Slice) error {
 		if err == nil && size > len(data) {
 			break
 		}
-		var e entry
 		if err == nil {
-			e, err = parse(data[:size])
+			w.all = append(w.all, entry{stored: data[:size], producer: -1})
+			err = w.all[len(w.all)-1].parse()
 		}
 		if err != nil {
 			return fmt.Errorf("a batch at or after offset %d cannot be read: %w", slice.Offset, err)
 		}
-		w.all, data = append(w.all, e), data[size:]
+		data = data[size:]
 	}
 	if len(w.all) == 0 {
 		return fmt.Errorf("the batch at offset %d cannot be read: %w", slice.Offset, batch.ErrShort)
@@ -227,21 +228,33 @@ func (w *window) fill(slice log.Slice) error {
 	return nil
 }
 
-func parse(stored []byte) (entry, error) {
-	head, err := batch.ReadEntry(stored)
-	e := entry{Entry: head, stored: stored, producer: -1}
-	if err != nil || head.Magic < 2 {
-		return e, err
+// parse reads the header. It works in place, because with one record in each batch the copies would cost more.
+func (e *entry) parse() (err error) {
+	e.Entry, err = batch.ReadEntry(e.stored)
+	if err != nil || e.Magic < 2 {
+		return err
 	}
-	header, err := batch.ReadHeader(stored)
+	if binary.BigEndian.Uint16(e.stored[batch.AttributesPos:])&(batch.AttrTransactional|batch.AttrControl) == 0 {
+		return nil
+	}
+	header, err := batch.ReadHeader(e.stored)
 	if e.control = header.Control(); header.Transactional() && !e.control {
 		e.producer = header.ProducerID
 	}
-	return e, err
+	return err
+}
+
+func (w *window) isTransactional() bool {
+	for i := range w.all {
+		if w.all[i].producer >= 0 {
+			return true
+		}
+	}
+	return false
 }
 
 // outcome returns what became of the transaction of one of the window's batches.
-func (w *window) outcome(e entry) Outcome {
+func (w *window) outcome(e *entry) Outcome {
 	if e.producer < 0 {
 		return NoTransaction
 	}
