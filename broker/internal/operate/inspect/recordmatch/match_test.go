@@ -119,6 +119,21 @@ func TestText(t *testing.T) {
 	}
 }
 
+func TestATextIsFoundInEveryPlace(t *testing.T) {
+	for _, text := range []string{"a", "ab", "a\x80\x00", "alphabet", "a text of over 16 bytes"} {
+		for _, filler := range []string{"a.", "\x00\xff", "a", text[:len(text)-1] + "."} {
+			around := strings.Repeat(filler, 40)[:40]
+			for at := range len(around) + 1 {
+				for _, value := range []string{around[:at], around[:at] + text, around[:at] + text + around[at:]} {
+					if got := hasText([]byte(value), []byte(text)); got != strings.Contains(value, text) {
+						t.Errorf("%q in %q: got %t", text, value, got)
+					}
+				}
+			}
+		}
+	}
+}
+
 func withHeaders(t *testing.T, value string, headers ...batch.RecordHeader) *batch.Record {
 	var builder batch.Builder
 	builder.Reset(batch.Options{})

@@ -2,6 +2,7 @@ package recordmatch
 
 import (
 	"bytes"
+	"encoding/binary"
 	"encoding/hex"
 	"strings"
 	"unicode"
@@ -14,10 +15,31 @@ const foldBytes = 32 << 10
 
 // contains also looks at the value without its JSON escapes, which many libraries write for all that is not ASCII.
 func (m *Matcher) contains(value, text []byte) bool {
-	if m.ignoreCase && m.containsInParts(value, text, false) || !m.ignoreCase && bytes.Contains(value, text) {
+	if m.ignoreCase && m.containsInParts(value, text, false) || !m.ignoreCase && hasText(value, text) {
 		return true
 	}
 	return bytes.IndexByte(value, '\\') >= 0 && m.containsInParts(value, text, true)
+}
+
+// hasText is bytes.Contains for a text that is not empty. That function stops wherever it sees the text's first byte,
+// which is slow for a common letter. So this first passes over eight places at a time, as long as none of them has both
+// the first and the last byte.
+func hasText(value, text []byte) bool {
+	const ones, highs = 0x0101010101010101, 0x8080808080808080
+	at := bytes.IndexByte(value, text[0])
+	if at < 0 {
+		return false
+	}
+	span := len(text) - 1
+	first, last := ones*uint64(text[0]), ones*uint64(text[span])
+	for end := len(value) - span - 8; at <= end; at += 8 {
+		starts, ends := binary.LittleEndian.Uint64(value[at:at+8]), binary.LittleEndian.Uint64(value[at+span:at+span+8])
+		differences := (starts ^ first) | (ends ^ last)
+		if (differences-ones)&^differences&highs != 0 { // one of its bytes is 0
+			break
+		}
+	}
+	return bytes.Contains(value[at:], text)
 }
 
 func (m *Matcher) containsInParts(value, text []byte, unescape bool) bool {
@@ -25,7 +47,7 @@ func (m *Matcher) containsInParts(value, text []byte, unescape bool) bool {
 		for full := len(m.part) + foldBytes; len(m.part) < full && len(value) > 0; {
 			m.part, value = m.appendRun(m.part, value, unescape)
 		}
-		if bytes.Contains(m.part, text) {
+		if hasText(m.part, text) {
 			return true
 		}
 		// The text may begin in this part and end in the next.
