@@ -268,6 +268,29 @@ func TestMatchesThatAlternateBetweenPartitionsAreReadInRuns(t *testing.T) {
 	})
 }
 
+// A step takes several turns in one partition, and what the earlier ones have found leaves less room for the last.
+func TestAFullStepReadsLittleBeyondItsMatches(t *testing.T) {
+	brokertest.Run(t, func(t testing.TB) {
+		b := brokertest.New(t, broker.Config{}, t.TempDir(), "log.retention.ms", "-1").MustStart()
+		client := b.Dial()
+		client.CreateTopic("t", 1)
+		stored := kafkatest.Batch(t, 0, slices.Repeat([]kafkatest.Record{at(1, "k", strings.Repeat("v", 1000))}, 50)...)
+		for range 20 {
+			kafkatest.WantCode(t, "Produce", client.Produce("t", 0, stored).ErrorCode, nil)
+		}
+		caller := brokertest.Part[*relay.Registry](b).NewCaller(api.Anonymous(), netip.MustParseAddrPort("127.0.0.1:1"))
+		for _, full := range []struct{ limit, pageBytes int }{{limit: 500}, {limit: 1000, pageBytes: 500_000}} {
+			q := protocol.SearchQuery{Limit: full.limit, Key: []byte("k")}
+			q.Source = protocol.Source{Topic: "t", Cut: 1000, PageBytes: full.pageBytes}
+			found, err := recordview.Search(t.Context(), caller, q)
+			brokertest.Must(t, err)
+			if batches := int(found.Bytes) / len(stored); len(found.Records) <= 450 || batches != 10 {
+				t.Errorf("%+v: %d matches took %d batches, want 10", full, len(found.Records), batches)
+			}
+		}
+	})
+}
+
 // What a step has read beyond the other partitions is read again by the next step, and a quota charges for it twice.
 func TestShortStepsDoNotRunFarAheadInOnePartition(t *testing.T) {
 	brokertest.Run(t, func(t testing.TB) {

@@ -23,9 +23,9 @@ const (
 // Matcher applies a Filter. It is for one goroutine at a time, and the zero value matches every record.
 type Matcher struct {
 	// Decode, if set, returns the JSON of a value that has a schema, or nil. Clones call it concurrently.
-	Decode func(batch.Record) []byte
+	Decode func(*batch.Record) []byte
 	// DecodeKey is Decode for the key.
-	DecodeKey func(batch.Record) ([]byte, error)
+	DecodeKey func(*batch.Record) ([]byte, error)
 	// OpaqueKey, if set, is told of a key with a value that does not match, and is binary or has made DecodeKey fail.
 	OpaqueKey func(key []byte, undecoded error)
 
@@ -116,7 +116,7 @@ func (m *Matcher) Match(r *batch.Record) bool {
 	}
 	var decoded []byte
 	if m.Decode != nil && len(m.texts)+len(m.fields) > 0 {
-		decoded = m.Decode(*r)
+		decoded = m.Decode(r)
 	}
 	for i := range m.texts {
 		if text := &m.texts[i]; !text.isPartOf(m, r.Value) && (decoded == nil || !text.isPartOf(m, decoded)) {
@@ -148,7 +148,7 @@ func (m *Matcher) matchesKey(r *batch.Record) bool {
 	var decoded []byte
 	var err error
 	if m.DecodeKey != nil {
-		decoded, err = m.DecodeKey(*r)
+		decoded, err = m.DecodeKey(r)
 	}
 	if decoded == nil {
 		if m.OpaqueKey != nil && r.Value != nil && (err != nil || protocol.IsBinary(r.Key)) {

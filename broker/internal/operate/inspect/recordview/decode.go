@@ -10,6 +10,7 @@ import (
 	"gregor/broker/internal/operate/inspect/schemaview"
 	"gregor/internal/protocol"
 	"gregor/internal/schema/schemaclient"
+	"gregor/internal/schema/schemaid"
 	"gregor/log/batch"
 )
 
@@ -88,15 +89,18 @@ func (d *decoder) decode(field schemaclient.Field) ([]byte, *schemaclient.Identi
 }
 
 // valueAsJSON is for recordmatch.Matcher.Decode.
-func (d *decoder) valueAsJSON(r batch.Record) []byte {
-	text, _, _ := d.decode(d.field(&r, schemaclient.Value)) // the search reports values that are not JSON
+func (d *decoder) valueAsJSON(r *batch.Record) []byte {
+	if _, _, hasID := schemaid.Cut(r.Value); !hasID && r.Headers.Len() == 0 {
+		return nil // finding this out by way of a Field takes a tenth of a search
+	}
+	text, _, _ := d.decode(d.field(r, schemaclient.Value)) // the search reports values that are not JSON
 	return text
 }
 
 // keyAsJSON is for recordmatch.Matcher.DecodeKey. The receiver may be nil.
-func (d *decoder) keyAsJSON(r batch.Record) ([]byte, error) {
+func (d *decoder) keyAsJSON(r *batch.Record) ([]byte, error) {
 	if d != nil {
-		text, _, err := d.decode(d.field(&r, schemaclient.Key))
+		text, _, err := d.decode(d.field(r, schemaclient.Key))
 		return text, err
 	}
 	header, _ := r.Headers.Lookup(schemaclient.Key.Header())

@@ -54,8 +54,13 @@ func gather(ctx context.Context, c relay.Caller, l layout, in stepRequest) (gath
 		out.partitions = append(out.partitions, failed(byLeader[s.Broker], s)...)
 	}
 	selected := newSelection(in)
-	for _, reply := range replies {
-		selected.add(reply.Value.Records)
+	for i := range replies {
+		reply := &replies[i]
+		// A broker that has ignored PackedRecords may have more matches that are newer than those of the others.
+		if records := reply.Value.Records; in.PackedRecords > 0 && !reply.Value.Packed && len(records) == in.Records {
+			reply.Value.endAt(records[len(records)-1].Rank)
+		}
+		selected.take(reply.Value.Records)
 		out.partitions = append(out.partitions, reply.Value.Partitions...)
 		out.bytes += reply.Value.Bytes
 		out.exhausted = out.exhausted || reply.Value.Exhausted
@@ -68,17 +73,13 @@ func gather(ctx context.Context, c relay.Caller, l layout, in stepRequest) (gath
 		if frontier := reply.Value.Frontier; frontier != nil {
 			selected.dropAfter(*frontier)
 		}
-		// A broker that has ignored PackedRecords may have more matches that are newer than those of the others.
-		if records := reply.Value.Records; in.PackedRecords > 0 && !reply.Value.Packed && len(records) == in.Records {
-			selected.dropAfter(records[len(records)-1].Rank)
-		}
 	}
 	selected.putBack(out.partitions)
 	slices.SortFunc(out.partitions, func(a, b progress) int { return cmp.Compare(a.Partition, b.Partition) })
 
 	out.records = make([]protocol.Record, len(selected.records))
-	for i, r := range selected.records {
-		out.records[i] = r.Record
+	for i := range selected.records {
+		out.records[i] = selected.records[i].Record
 	}
 	out.Gaps = protocol.Gaps{Unavailable: []protocol.Unavailable{}, Silent: silent}
 	for _, p := range out.partitions {

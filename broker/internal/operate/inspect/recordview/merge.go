@@ -87,8 +87,8 @@ const orderSlackMs = 1000
 // that of a record which is left to later steps although this one has reached an older rank. The partitions have been
 // read to their starts if reached is nil.
 func (s *scan) isOutOfOrder(partitions []*pending, reached *int64) bool {
-	for _, r := range s.selected.records {
-		if r.Rank-s.selected.rank(r.Timestamp, bestRank) > orderSlackMs {
+	for i := range s.selected.records {
+		if r := &s.selected.records[i]; r.Rank-s.selected.rank(r.Timestamp, bestRank) > orderSlackMs {
 			return true
 		}
 	}

@@ -48,9 +48,9 @@ type scan struct {
 	at        *progress
 	found     []ranked
 	foundSize int
-	lastRank  int64             // of its last match
-	matches   []match           // in the current batch
-	copies    []protocol.Record // of matches
+	lastRank  int64        // of its last match
+	matches   []match      // in the current batch
+	record    batch.Record // for the matcher, which would move a local one to the heap
 	turn      turn
 }
 
@@ -80,8 +80,8 @@ func (server *server) runStep(
 	case in.isSearch() && !in.Latest:
 		out.Frontier, out.Unordered = s.mergePartitions(t, out.Partitions)
 		// The room that a full page has left must not go to a smaller, but older match of another broker.
-		if cutoff := s.selected.cutoff; cutoff != nil && (out.Frontier == nil || *cutoff < *out.Frontier) {
-			out.Frontier = cutoff
+		if s.selected.full() {
+			out.endAt(*s.selected.cutoff)
 		}
 	default:
 		for i, from := range in.Partitions {
@@ -221,9 +221,19 @@ func (s *scan) rank(timestamp int64) (int64, bool) {
 	return rank, !s.partitionFull() && s.selected.admits(rank)
 }
 
-func (s *scan) partitionFull() bool {
-	return len(s.found) >= s.limit() || len(s.found) > 0 && s.foundSize >= s.Bytes
+// room returns how many more records of the partition can be selected at most.
+func (s *scan) room() int {
+	records, size := len(s.found), s.foundSize
+	if s.selected.precedes(s.lastRank) {
+		records, size = records+len(s.selected.records), size+s.selected.size
+	}
+	if records > 0 && size >= s.Bytes {
+		return 0
+	}
+	return s.limit() - records
 }
+
+func (s *scan) partitionFull() bool { return s.room() <= 0 }
 
 func (s *scan) copy(from *batch.Record) protocol.Record {
 	r := copyRecord(s.at.Partition, from, s.reader.Outcome(), s.Cut)
@@ -302,9 +312,9 @@ func (s *scan) readBackward(l wholelog.Log, segment committed.Segment) (more boo
 // findMatches notes the last matching records of the current batch, and reports whether these are all.
 func (s *scan) findMatches() (all bool) {
 	s.matches, all = s.matches[:0], true
-	var record batch.Record
-	for s.reader.NextRecord(&record) {
-		if !s.wants(&s.matcher, &record) {
+	record := &s.record
+	for s.reader.NextRecord(record) {
+		if !s.wants(&s.matcher, record) {
 			continue
 		}
 		if s.Count {
@@ -330,17 +340,19 @@ func (s *scan) wants(m *recordmatch.Matcher, r *batch.Record) bool {
 // read further. A batch can only be decoded from its start, so this takes a second pass, which copies only those.
 func (s *scan) keepMatches() (more bool) {
 	first := len(s.matches)
-	for ; first > 0 && len(s.found)+len(s.matches)-first < s.limit(); first-- {
-		if _, ok := s.rank(s.matches[first-1].timestamp); !ok {
+	for oldest := max(0, first-s.room()); first > oldest; first-- {
+		if !s.selected.admits(s.selected.rank(s.matches[first-1].timestamp, s.lastRank)) {
 			break
 		}
 	}
-	copies := s.copyMatches(s.matches[first:])
+	before := len(s.found)
+	s.copyMatches(s.matches[first:])
+	copies := s.found[before:]
 	first = len(s.matches) - len(copies)
-	s.found = grow(s.found, len(copies))
-	for _, record := range slices.Backward(copies) {
-		s.keep(record, s.selected.rank(record.Timestamp, s.lastRank))
-		s.at.Next = record.Offset
+	for i := range copies {
+		r := &copies[i]
+		r.Rank = s.selected.rank(r.Timestamp, s.lastRank)
+		s.lastRank, s.at.Next = r.Rank, r.Offset
 	}
 	if s.Latest { // this partition has had its say, and the others need only be searched for something newer
 		s.at.Next = s.at.Readable.From
@@ -353,27 +365,26 @@ func (s *scan) keepMatches() (more bool) {
 	return first == 0
 }
 
-// copyMatches copies matches of the current batch. It drops the oldest while the others overfill a page, because
-// decoded records can be far larger than their batch.
-func (s *scan) copyMatches(matches []match) []protocol.Record {
-	if len(matches) == 0 {
-		return nil
-	}
-	s.copies = slices.Grow(s.copies[:0], len(matches))
-	copies := s.copies
+// copyMatches adds matches of the current batch to what is found, the newest first and without their ranks. It drops
+// the oldest while the others overfill a page, because decoded records can be far larger than their batch.
+func (s *scan) copyMatches(matches []match) {
+	before := len(s.found)
+	copies := grow(s.found, len(matches))[:before+len(matches)]
+	newest, size := len(copies), 0 // it is filled from its end
 	var record batch.Record
-	size := 0
-	for s.reader.Rewind(); s.reader.NextRecord(&record); {
-		if len(matches) == 0 || record.Offset != matches[0].offset {
+	for s.reader.Rewind(); len(matches) > 0 && s.reader.NextRecord(&record); {
+		if record.Offset != matches[0].offset {
 			continue
 		}
-		copies, matches = append(copies, s.copy(&record)), matches[1:]
-		for size += recordSize(&copies[len(copies)-1]); len(copies) > 1 && size-recordSize(&copies[0]) > s.Bytes; {
-			size -= recordSize(&copies[0])
-			copies[0], copies = protocol.Record{}, copies[1:]
+		newest, matches = newest-1, matches[1:]
+		copies[newest].Record = s.copy(&record)
+		size += recordSize(&copies[newest].Record)
+		for oldest := len(copies) - 1; oldest > newest && size-recordSize(&copies[oldest].Record) > s.Bytes; oldest-- {
+			size -= recordSize(&copies[oldest].Record)
+			copies[oldest], copies = ranked{}, copies[:oldest]
 		}
 	}
-	return copies
+	s.found, s.foundSize = slices.Delete(copies, before, newest), s.foundSize+size
 }
 
 // after returns the next timestamp, unless there is none.

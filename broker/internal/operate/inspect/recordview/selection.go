@@ -3,7 +3,6 @@ package recordview
 import (
 	"math"
 	"slices"
-	"sort"
 
 	"gregor/internal/protocol"
 )
@@ -47,18 +46,46 @@ func (s *selection) full() bool { return s.cutoff != nil }
 
 func (s *selection) admits(rank int64) bool { return s.cutoff == nil || rank < *s.cutoff }
 
+// precedes reports whether a record with this rank would come after all that are selected.
+func (s *selection) precedes(rank int64) bool { return len(s.records) == 0 || s.last().Rank <= rank }
+
 // add merges records, which are sorted by rank and follow those of their partitions that were added before.
 func (s *selection) add(records []ranked) {
 	if len(records) == 0 {
 		return
 	}
 	old := len(s.records)
+	if needed := old + len(records); needed > max(cap(s.records), MaxRecords) {
+		// So many matches are likely to fill the step, and growing by stages would allocate as much again.
+		s.records = slices.Grow(s.records, max(s.maxRecords, needed)-old)
+	}
 	s.records = grow(s.records, len(records))[:old+len(records)]
-	for i, r := range slices.Backward(records) {
-		unmoved := sort.Search(old, func(i int) bool { return s.records[i].Rank > r.Rank })
-		copy(s.records[unmoved+i+1:], s.records[unmoved:old])
-		s.records[unmoved+i], old = r, unmoved
-		s.size += recordSize(&records[i].Record)
+	for i := len(records) - 1; i >= 0; i-- {
+		for ; old > 0 && s.records[old-1].Rank > records[i].Rank; old-- {
+			s.records[old+i] = s.records[old-1]
+		}
+		s.records[old+i] = records[i]
+	}
+	s.trim(records)
+}
+
+// take is add for records that the caller no longer needs, which spares the copy if they are the first.
+func (s *selection) take(records []ranked) {
+	if len(s.records) > 0 {
+		s.add(records)
+		return
+	}
+	s.records = records
+	s.trim(records)
+}
+
+// trim counts the records that were added, and drops what does not fit any more.
+func (s *selection) trim(added []ranked) {
+	for i := range added {
+		s.size += recordSize(&added[i].Record)
+	}
+	if s.full() { // the room that is left must not go to a record which ranks after a dropped one
+		s.dropAfter(*s.cutoff)
 	}
 	for len(s.records) > 1 && (len(s.records) > s.maxRecords || s.size > s.maxBytes) {
 		s.cutoff = new(s.last().Rank)

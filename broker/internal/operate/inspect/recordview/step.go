@@ -153,6 +153,13 @@ type stepResult struct {
 	Ranks  []int64 `json:",omitempty"`
 }
 
+// endAt lowers the Frontier to a rank.
+func (r *stepResult) endAt(rank int64) {
+	if r.Frontier == nil || rank < *r.Frontier {
+		r.Frontier = &rank
+	}
+}
+
 // Pack implements protocol.Packer.
 func (r stepResult) Pack() (rest any, records []protocol.Record) {
 	if !r.Packed {
