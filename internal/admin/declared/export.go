@@ -25,7 +25,7 @@ import (
 
 // Export returns the state of a cluster as a file that an empty cluster accepts. The warnings name what it leaves out.
 func Export(ctx context.Context, target Target) (file []byte, warnings []string, err error) {
-	e := &exporter{Target: target, sections: map[string][]fields{}, omitted: map[string][]string{}}
+	e := &exporter{Target: target, sections: map[string][]byte{}, omitted: map[string][]string{}}
 	for _, read := range []step{
 		e.readTopics, e.optional("ACLs", e.readACLs), e.readSchemas, e.optional("users", e.readUsers),
 		e.optional("quotas", e.readQuotas), e.findOtherSettings,
@@ -34,14 +34,11 @@ func Export(ctx context.Context, target Target) (file []byte, warnings []string,
 			return nil, nil, err
 		}
 	}
-	var root fields
-	for _, name := range []string{"topics", "queues", "schemas", "users", "acls", "quotas"} {
-		if entries := e.sections[name]; len(entries) > 0 || name == "topics" {
-			root = append(root, field{name, entries})
-		}
+	if e.sections["topics"] == nil { // an empty file would be refused
+		e.sections["topics"] = []byte("topics: []\n")
 	}
-	if file, err = encode(root); err != nil {
-		return nil, nil, err
+	for _, name := range []string{"topics", "queues", "schemas", "users", "acls", "quotas"} {
+		file = append(file, e.sections[name]...)
 	}
 	if len(file) > maxFileBytes {
 		e.warnf("the file has %d bytes, and apply reads at most %d from one; split it into several", len(file), maxFileBytes)
@@ -54,7 +51,7 @@ func Export(ctx context.Context, target Target) (file []byte, warnings []string,
 
 type exporter struct {
 	Target
-	sections map[string][]fields
+	sections map[string][]byte   // as they are in the file, by their keys
 	omitted  map[string][]string // names, by what has been left out of them
 	warnings []string
 
@@ -102,7 +99,10 @@ func (e *exporter) add(section string, entry fields) (added bool) {
 		e.warnf("left out %s %q from the %s, because a file cannot declare it: %s", entry[0].key, entry[0].value, section, cause)
 		return false
 	}
-	e.sections[section] = append(e.sections[section], entry)
+	if e.sections[section] != nil {
+		_, text, _ = bytes.Cut(text, []byte("\n")) // the first entry has brought the section's key
+	}
+	e.sections[section] = append(e.sections[section], text...)
 	return true
 }
 

@@ -10,6 +10,7 @@ import (
 	"strings"
 
 	"github.com/twmb/franz-go/pkg/sr"
+	"golang.org/x/sync/errgroup"
 
 	"gregor/internal/protocol/registryapi"
 	"gregor/internal/schema"
@@ -25,11 +26,11 @@ type schemaExporter struct {
 }
 
 type exportedSubject struct {
-	left    []int // the versions that have not been read
-	level   string
-	newest  schemaclient.Schema // in the registry
-	latest  schemaclient.Schema // of those that have been written
-	history []*schema.Schema    // likewise, oldest first
+	rules   schemaclient.Rules
+	left    []schemaclient.Schema // the versions that have yet to be written
+	count   int                   // of those that have been written
+	latest  schemaclient.Schema   // likewise
+	history []*schema.Schema      // those of them with which the next is compared, oldest first
 }
 
 func (e *exporter) readSchemas(ctx context.Context) error {
@@ -64,59 +65,77 @@ func (e schemaExporter) writeAll(ctx context.Context, names []string) error {
 	if len(names) > 0 {
 		e.warnf("left out the ids of schemas, deleted versions, and the settings of subjects that have no version")
 	}
-	for _, name := range names {
-		if err := e.readSubject(ctx, name); err != nil {
-			return err
-		}
+	if err := e.readSubjects(ctx, names); err != nil {
+		return err
 	}
 	for _, name := range names {
-		if err := e.writeUpTo(ctx, name, math.MaxInt); err != nil {
-			return err
+		if others := e.subjects[name].rules; others != (schemaclient.Rules{Level: others.Level, Mode: "READWRITE"}) {
+			others.Level = ""
+			e.omit(fmt.Sprintf("%v of the subjects", others), name)
 		}
+		e.writeUpTo(ctx, name, math.MaxInt)
 	}
 	return nil
 }
 
-func (e schemaExporter) readSubject(ctx context.Context, name string) error {
-	rules, err := e.registry.Rules(ctx, name)
+// readSubjects keeps several requests in flight, because waiting for each costs more than the request itself.
+func (e schemaExporter) readSubjects(ctx context.Context, names []string) error {
+	for _, name := range names {
+		e.subjects[name] = new(exportedSubject)
+	}
+	group, ctx := errgroup.WithContext(ctx)
+	for first := range schemaclient.MaxRequests {
+		group.Go(func() error {
+			for i := first; i < len(names); i += schemaclient.MaxRequests {
+				if err := e.readSubject(ctx, names[i]); err != nil {
+					return err
+				}
+			}
+			return nil
+		})
+	}
+	return group.Wait()
+}
+
+func (e schemaExporter) readSubject(ctx context.Context, name string) (err error) {
+	s := e.subjects[name]
+	if s.rules, err = e.registry.Rules(ctx, name); err != nil {
+		return err
+	}
+	newest, err := e.registry.SchemaByVersion(ctx, name, schemaclient.Latest)
+	numbers := []int{1}
+	if err == nil && newest.Version > 1 { // most subjects have one version, and need no list
+		numbers, err = e.registry.SubjectVersions(ctx, name)
+	}
 	if err != nil {
 		return err
 	}
-	if rules != (schemaclient.Rules{Level: rules.Level, Mode: "READWRITE"}) {
-		others := rules
-		others.Level = ""
-		e.omit(fmt.Sprintf("%v of the subjects", others), name)
-	}
-	s := &exportedSubject{left: []int{1}, level: rules.Level}
-	e.subjects[name] = s
-	s.newest, err = e.registry.SchemaByVersion(ctx, name, schemaclient.Latest)
-	if err == nil && s.newest.Version > 1 { // most subjects have one version, and need no list
-		s.left, err = e.registry.SubjectVersions(ctx, name)
-	}
-	return err
-}
-
-func (e schemaExporter) writeUpTo(ctx context.Context, name string, last int) error {
-	for s := e.subjects[name]; s != nil && len(s.left) > 0 && s.left[0] <= last; {
-		number := s.left[0]
-		s.left = s.left[1:]
-		v, err := s.newest, error(nil)
+	for _, number := range numbers {
+		v := newest
 		if number != v.Version {
-			v, err = e.registry.SchemaByVersion(ctx, name, number)
-		}
-		if err != nil {
-			return err
-		}
-		for _, r := range v.References {
-			if err := e.writeUpTo(ctx, schemaclient.ReferencedSubject(name, r), r.Version); err != nil {
+			if v, err = e.registry.SchemaByVersion(ctx, name, number); err != nil {
 				return err
 			}
 		}
-		if err := e.write(ctx, sr.SubjectVersion{Subject: name, Version: number}, v); err != nil {
-			e.warnf("left out version %d of subject %q, which a registry would refuse: %v", number, name, err)
-		}
+		s.left = append(s.left, v)
 	}
 	return nil
+}
+
+func (e schemaExporter) writeUpTo(ctx context.Context, name string, last int) {
+	for s := e.subjects[name]; s != nil && len(s.left) > 0 && s.left[0].Version <= last; {
+		v := s.left[0]
+		s.left = s.left[1:]
+		for _, r := range v.References {
+			e.writeUpTo(ctx, schemaclient.ReferencedSubject(name, r), r.Version)
+		}
+		if err := e.write(ctx, sr.SubjectVersion{Subject: name, Version: v.Version}, v); err != nil {
+			e.warnf("left out version %d of subject %q, which a registry would refuse: %v", v.Version, name, err)
+		}
+		if len(s.left) == 0 {
+			s.history = nil // a parsed schema is many times as large as its text
+		}
+	}
 }
 
 // SchemaByVersion implements schemaclient.Source for the versions that are in the file.
@@ -138,10 +157,10 @@ func (e schemaExporter) write(ctx context.Context, at sr.SubjectVersion, v schem
 		return err
 	}
 	entry := fields{{"subject", at.Subject}}
-	if len(s.history) == 0 {
-		entry = append(entry, field{"compatibility", s.level})
+	if s.count == 0 {
+		entry = append(entry, field{"compatibility", s.rules.Level})
 	}
-	if at.Version != len(s.history)+1 {
+	if at.Version != s.count+1 {
 		entry = append(entry, field{"version", at.Version})
 	}
 	if at.Version != s.latest.Version+1 {
@@ -157,15 +176,17 @@ func (e schemaExporter) write(ctx context.Context, at sr.SubjectVersion, v schem
 		{"reference", references}, {"schema", text},
 	}...)
 	if e.add("schemas", entry) {
-		e.written[at], s.latest, s.history = v, v, append(s.history, parsed)
+		e.written[at], s.latest = v, v
+		s.history = comparedAt(s.rules.Level, append(s.history, parsed))
+		s.count++
 	}
 	return nil
 }
 
 // wouldRefuse reports whether the subject's level forbids next after the versions that have been written.
 func (s *exportedSubject) wouldRefuse(next *schema.Schema) bool {
-	return slices.ContainsFunc(comparedAt(s.level, s.history), func(old *schema.Schema) bool {
-		reasons, err := incompatibilities(s.level, old, next, schema.Options{})
+	return slices.ContainsFunc(s.history, func(old *schema.Schema) bool {
+		reasons, err := incompatibilities(s.rules.Level, old, next, schema.Options{})
 		return err != nil || len(reasons) > 0
 	})
 }

@@ -13,6 +13,9 @@ import (
 	"gregor/internal/protocol/registryapi"
 )
 
+// MaxRequests is the number of requests that a caller should have in flight.
+const MaxRequests = 8
+
 // ErrNoRegistry is wrapped by a transport to a cluster that cannot have one.
 var ErrNoRegistry = errors.New("no schema registry")
 

@@ -15,13 +15,10 @@ import (
 
 	"gregor/cmd/gregor/internal/client/connect/clientconfig"
 	"gregor/internal/protocol/registryapi"
+	"gregor/internal/schema/schemaclient"
 )
 
-const (
-	maxResponseBytes = 64 << 20
-	// MaxRequests is the number of requests that a command should have in flight.
-	MaxRequests = 8
-)
+const maxResponseBytes = 64 << 20
 
 // remote is a registry that is reached over HTTP.
 type remote struct {
@@ -39,7 +36,7 @@ func newRemote(settings clientconfig.Registry, timeout time.Duration) (*remote, 
 		Transport: &http.Transport{
 			DialContext:         (&net.Dialer{Timeout: dialTimeout}).DialContext,
 			DialTLSContext:      clientconfig.Config{TLS: settings.TLS}.DialTLS(dialTimeout),
-			MaxIdleConnsPerHost: MaxRequests,
+			MaxIdleConnsPerHost: schemaclient.MaxRequests,
 		},
 		// A redirect could take the login to another server, or off TLS.
 		CheckRedirect: func(*http.Request, []*http.Request) error { return http.ErrUseLastResponse },

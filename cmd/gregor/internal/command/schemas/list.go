@@ -10,7 +10,6 @@ import (
 	"github.com/spf13/cobra"
 	"github.com/twmb/franz-go/pkg/sr"
 
-	"gregor/cmd/gregor/internal/client/registry"
 	"gregor/cmd/gregor/internal/term/terminal"
 	"gregor/cmd/gregor/internal/term/usage"
 	"gregor/internal/schema"
@@ -113,9 +112,9 @@ func (s *session) describe(ctx context.Context, rows []row) ([]row, error) {
 	ctx, cancel := context.WithCancelCause(ctx)
 	defer cancel(nil)
 	var workers sync.WaitGroup
-	for first := range registry.MaxRequests {
+	for first := range schemaclient.MaxRequests {
 		workers.Go(func() {
-			for i := first; i < len(rows) && ctx.Err() == nil; i += registry.MaxRequests {
+			for i := first; i < len(rows) && ctx.Err() == nil; i += schemaclient.MaxRequests {
 				if err := s.describeRow(ctx, &rows[i]); schemaclient.Missing(err) {
 					rows[i] = row{}
 				} else if err != nil {
