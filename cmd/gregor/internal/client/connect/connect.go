@@ -5,6 +5,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"net"
 	"strconv"
 	"strings"
 	"sync"
@@ -126,11 +127,10 @@ func (o *Options) clientOptions() ([]kgo.Opt, error) {
 	if err != nil {
 		return nil, err
 	}
-	dialTimeout := o.Timeout / 3 // leaves time for other seeds when a host drops packets
 	opts := []kgo.Opt{
 		kgo.SeedBrokers(target.Servers...),
 		kgo.ClientID(cmp.Or(target.Config.ClientID, o.ClientID, "gregor-cli")),
-		kgo.DialTimeout(dialTimeout),
+		kgo.Dialer(o.Dialer()),
 		RequestTimeout(o.Timeout),
 		kgo.RetryTimeout(max(o.Timeout, minRetryTime)),
 		kgo.WithHooks(&o.dials, &o.unanswered, &o.throttles, &o.lost),
@@ -139,14 +139,21 @@ func (o *Options) clientOptions() ([]kgo.Opt, error) {
 		// The list is empty, because each new client writes to it, and several are made from these options at once.
 		kgo.ProducerBatchCompression(),
 	}
-	if target.Config.TLS != nil {
-		opts = append(opts, kgo.Dialer(target.Config.DialTLS(dialTimeout)))
-	}
 	if target.Config.SASL != nil {
 		login := newGuardedLogin(target.Config.SASL)
 		opts = append(opts, kgo.SASL(login), kgo.WithHooks(login))
 	}
 	return opts, nil
+}
+
+// Dialer returns the function with which a client connects, with TLS if the client file asks for it.
+func (o *Options) Dialer() func(ctx context.Context, network, address string) (net.Conn, error) {
+	timeout := o.Timeout / 3 // leaves time for other seeds when a host drops packets
+	target, _ := o.Target()  // Client reports the error before it connects
+	if target.Config.TLS != nil {
+		return target.Config.DialTLS(timeout)
+	}
+	return (&net.Dialer{Timeout: timeout}).DialContext
 }
 
 // RequestTimeout returns the option with which a client waits so long for a response, within the library's bounds.

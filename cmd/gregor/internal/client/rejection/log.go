@@ -19,22 +19,16 @@ type Log struct {
 	latest  string
 }
 
-// ClientOptions returns the options for a client that connects as model does, and whose rejections go to the Log.
-func (l *Log) ClientOptions(model *kgo.Client) []kgo.Opt {
-	dial, ok := model.OptValue(kgo.Dialer).(func(context.Context, string, string) (net.Conn, error))
-	if !ok {
-		return nil
-	}
-	return []kgo.Opt{
-		kgo.DialTLSConfig(nil), // dial includes the TLS handshake, and the responses must be read after decryption
-		kgo.Dialer(func(ctx context.Context, network, address string) (net.Conn, error) {
-			c, err := dial(ctx, network, address)
-			if err != nil {
-				return nil, err
-			}
-			return &conn{Conn: c, log: l}, nil
-		}),
-	}
+// Dialer returns the option for a client whose rejections go to the Log. dial includes any TLS handshake, because the
+// responses must be read after decryption.
+func (l *Log) Dialer(dial func(ctx context.Context, network, address string) (net.Conn, error)) kgo.Opt {
+	return kgo.Dialer(func(ctx context.Context, network, address string) (net.Conn, error) {
+		c, err := dial(ctx, network, address)
+		if err != nil {
+			return nil, err
+		}
+		return &conn{Conn: c, log: l}, nil
+	})
 }
 
 // Reason returns what a broker has said about the error of a record, or "".

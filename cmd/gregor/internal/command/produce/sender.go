@@ -53,20 +53,7 @@ func NewSender(ctx context.Context, cluster *connect.Options, settings Settings)
 	if err != nil {
 		return nil, err
 	}
-	control, err := cluster.Client(ctx)
-	if err != nil {
-		return nil, err
-	}
-	defer control.Close()
-	if s.topic, err = describeTopic(ctx, cluster, control, settings.Topic); err != nil {
-		return nil, err
-	}
-	opts = append(opts, s.rejections.ClientOptions(control)...)
-	opts = append(opts, kgo.ProducerBatchMaxBytes(int32(s.topic.batchBytes)), kgo.WithHooks(&s.responses))
-	if s.topic.oldFormat || settings.NoIdempotence {
-		opts = append(opts, kgo.DisableIdempotentWrite())
-	}
-	if s.client, err = cluster.Client(ctx, opts...); err != nil {
+	if err := s.connect(ctx, cluster, opts); err != nil {
 		return nil, err
 	}
 
@@ -78,6 +65,27 @@ func NewSender(ctx context.Context, cluster *connect.Options, settings Settings)
 	s.current.reset()
 	s.watchdog.Go(func() { s.watch(cluster) })
 	return s, nil
+}
+
+// connect creates the client, and describes the topic on the connections that the records need anyway.
+func (s *Sender) connect(ctx context.Context, cluster *connect.Options, opts []kgo.Opt) (err error) {
+	// The client checks the limit when it is created, and asks for it again after the first record.
+	s.topic.batchBytes = defaultBatchBytes
+	batchBytes := func(string) int32 { return int32(s.topic.batchBytes) }
+	opts = append(opts, kgo.ProducerBatchMaxBytesFn(batchBytes), kgo.WithHooks(&s.responses))
+	opts = append(opts, s.rejections.Dialer(cluster.Dialer()))
+	if s.client, err = cluster.Client(ctx, opts...); err != nil {
+		return err
+	}
+	if s.topic, err = describeTopic(ctx, cluster, s.client, s.settings.Topic); err != nil {
+		s.client.Close()
+		return err
+	}
+	if s.topic.oldFormat { // idempotence cannot be switched off in a client that exists
+		s.client.Close()
+		s.client, err = cluster.Client(ctx, append(opts, kgo.DisableIdempotentWrite())...)
+	}
+	return err
 }
 
 func (s *Sender) newChunk() *chunk {

@@ -59,6 +59,9 @@ func (s *Settings) clientOptions(hasher kgo.PartitionerHasher) ([]kgo.Opt, error
 		kgo.MetadataMinAge(retryInterval),
 		kgo.StopProducerOnDataLossDetected(),
 	}
+	if s.NoIdempotence {
+		opts = append(opts, kgo.DisableIdempotentWrite())
+	}
 	if s.manualPartitions {
 		opts = append(opts, kgo.RecordPartitioner(kgo.ManualPartitioner()))
 	} else {

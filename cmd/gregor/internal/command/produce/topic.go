@@ -24,7 +24,7 @@ const (
 	maxBatchBytes     = 64 << 20
 )
 
-// topicInfo is what a producer has to know before it is configured.
+// topicInfo is what a producer has to know before its first record.
 type topicInfo struct {
 	partitions int
 	batchBytes int

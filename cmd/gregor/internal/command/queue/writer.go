@@ -28,14 +28,15 @@ type writer struct {
 func (r records) NewWriter(ctx context.Context, id string, batchBytes int) (queues.Writer, error) {
 	w := &writer{explain: r.Connection.Explain}
 	lifetime, abort := context.WithCancel(context.WithoutCancel(ctx))
-	client, err := r.Connection.Client(ctx, append(w.rejections.ClientOptions(r.Client),
+	client, err := r.Connection.Client(ctx,
+		w.rejections.Dialer(r.Connection.Dialer()),
 		kgo.WithContext(lifetime),
 		kgo.TransactionalID(id),
 		kgo.TransactionTimeout(min(max(2*r.Connection.Timeout, minTransactionTimeout), maxTransactionTimeout)),
 		kgo.RecordPartitioner(kgo.ManualPartitioner()),
 		kgo.ProducerBatchMaxBytes(int32(batchBytes)),
 		kgo.MetadataMinAge(retryInterval),
-	)...)
+	)
 	if err != nil {
 		abort()
 		return nil, err
