@@ -81,9 +81,12 @@ func run(args []string, s streams) int {
 const defaultGCPercent, quickGCPercent = 100, 200
 
 // rootFor returns a tree that has the command of args. Scripts run produce and consume once for each record, and
-// building all other commands would take a fifth of that time.
+// building all other commands would take a fifth of that time. Reading and writing schemas leaves so much garbage that
+// apply gains from the larger heap too.
 func rootFor(args []string, s streams) *cobra.Command {
-	alone := map[string]func(terminal.Streams) *cobra.Command{"produce": produce.Command, "consume": consume.Command}
+	alone := map[string]func(terminal.Streams) *cobra.Command{
+		"produce": produce.Command, "consume": consume.Command, "apply": apply.Command,
+	}
 	if len(args) == 0 || alone[args[0]] == nil {
 		return rootCommand(s)
 	}
