@@ -90,7 +90,11 @@ func (q *retentionPass) forecast(ctx context.Context) ([]SegmentForecast, error)
 	for gone < len(all) && all[gone].Verdict.Deletes() {
 		gone++
 	}
-	for i := q.deletable(gone); i < gone; i++ {
+	deletable, err := q.deletable(gone)
+	if err != nil {
+		return nil, err
+	}
+	for i := deletable; i < gone; i++ {
 		all[i].Verdict, all[i].DueMs = KeepSkipped, math.MaxInt64
 	}
 	return all, nil

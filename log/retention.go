@@ -39,7 +39,9 @@ func (l *Log) Retain(ctx context.Context, r Retention) (due bool, err error) {
 			return below > 0, failure
 		}
 	}
-	q.gone = q.deletable(q.gone)
+	if q.gone, err = q.deletable(q.gone); err != nil {
+		return below > 0, fmt.Errorf("retention of %s: %w", l.Dir(), err)
+	}
 	if q.gone == below {
 		return below > 0 || l.undeleted(), failure
 	}
@@ -299,16 +301,20 @@ func skipsOffsets(e *batch.Entry) bool {
 }
 
 // deletable returns how many segments lie below the log start once the records of the first n are deleted.
-func (q *retentionPass) deletable(n int) int {
+func (q *retentionPass) deletable(n int) (int, error) {
 	if n <= q.below {
-		return n
+		return n, nil
 	}
 	next := q.end.offset
 	if n < len(*q.list) {
 		next = (*q.list)[n].base
 	}
-	if start := q.log.StartFor(next); start < next {
-		return max(q.list.find(start), q.below)
+	start, err := q.log.StartFor(next)
+	if err != nil {
+		return 0, err
 	}
-	return n
+	if start < next {
+		return max(q.list.find(start), q.below), nil
+	}
+	return n, nil
 }

@@ -1,7 +1,11 @@
 package log
 
 import (
+	"cmp"
+	"errors"
+	"fmt"
 	"io"
+	"io/fs"
 	"slices"
 
 	"gregor/log/batch"
@@ -17,21 +21,36 @@ func isFiller(e *batch.Entry) bool {
 // Skips returns the ranges that restores have skipped in the local segments, and in those deleted since the log was
 // opened. It reads the start of each segment with skipped.MinOffsets or more offsets, once.
 //
-// It relies on the rule that a skipped range begins a segment, which holds on every replica.
+// It relies on the rule that a skipped range begins a segment, which holds on every replica. It leaves out what cannot
+// be read, and leaves it to the readers of the records to report that.
 func (l *Log) Skips() skipped.Ranges {
+	skips, _ := l.readSkips()
+	return skips
+}
+
+// unreadSegment is a segment that may begin with skipped offsets, but could not be read.
+type unreadSegment struct {
+	base, next int64
+	err        error
+}
+
+func (l *Log) readSkips() (skips skipped.Ranges, unread []unreadSegment) {
 	end := l.EndOffset()
 	if end < skipped.MinOffsets {
-		return nil
+		return nil, nil
 	}
 	list := *l.list.Load()
-	skips := l.deletedSkips(list[0].base)
+	skips = l.deletedSkips(list[0].base)
 	continues := false // the previous segment ends within a range
 	for i, s := range list {
 		next := min(list.limit(i), end)
 		if !continues && next-s.base < skipped.MinOffsets {
 			continue
 		}
-		head := s.leadingFillers()
+		head, err := s.leadingFillers()
+		if err != nil {
+			unread = append(unread, unreadSegment{s.base, next, fmt.Errorf("reading %s: %w", s.path(logExt), err)})
+		}
 		skip := skipped.Range{From: max(head.From, s.base), To: min(head.To, next)}
 		if skip.To <= skip.From || !continues && skip.To-skip.From < skipped.MinOffsets {
 			continues = false
@@ -44,7 +63,7 @@ func (l *Log) Skips() skipped.Ranges {
 		}
 		continues = !head.final
 	}
-	return skips
+	return skips, unread
 }
 
 // MayLackMarker reports whether a skipped.LossFiller follows the last record of an open transaction. The transaction
@@ -59,7 +78,10 @@ func (l *Log) MayLackMarker(open ProducerInfo) bool {
 	last := max(state.LastOffset, open.TxnFirstOffset)
 	list, end := *l.list.Load(), l.EndOffset()
 	for i := list.find(last) + 1; i < len(list); i++ {
-		if min(list.limit(i), end)-list[i].base >= skipped.MinOffsets && list[i].leadingFillers().lossEnd > last {
+		if min(list.limit(i), end)-list[i].base < skipped.MinOffsets {
+			continue
+		}
+		if head, _ := list[i].leadingFillers(); head.lossEnd > last {
 			return true
 		}
 	}
@@ -67,31 +89,64 @@ func (l *Log) MayLackMarker(open ProducerInfo) bool {
 }
 
 // StartFor is skipped.Ranges.StartFor for the local segments. It does not lead below the local start.
-func (l *Log) StartFor(offset int64) int64 {
-	skips, start := l.Skips(), l.LocalStart()
+//
+// It fails if the result depends on what the disk cannot read. A readable record after that place settles the result,
+// so a bad sector does not keep the start from moving for good.
+func (l *Log) StartFor(offset int64) (int64, error) {
+	for {
+		list := l.list.Load()
+		start, err := l.startFor(offset)
+		if !errors.Is(err, fs.ErrNotExist) || !l.changedSince(list) {
+			return start, err
+		}
+	}
+}
+
+func (l *Log) startFor(offset int64) (int64, error) {
+	start := l.LocalStart()
 	if offset <= start {
-		return offset
+		return offset, nil
+	}
+	skips, unread := l.readSkips()
+	for _, s := range unread {
+		if s.next <= start || s.base >= offset {
+			continue
+		}
+		if found, _ := l.hasRecords(min(s.next, offset-1), offset); !found {
+			return 0, s.err
+		}
 	}
 	skips = slices.DeleteFunc(skips, func(skip skipped.Range) bool { return skip.To <= start })
 	for i, skip := range skips {
-		if skip.To < offset && !l.hasRecords(skip.To, offset) { // compaction has removed them
+		if skip.To >= offset {
+			break
+		}
+		found, err := l.hasRecords(skip.To, offset)
+		if err != nil {
+			return 0, err
+		}
+		if !found { // compaction has removed them
 			skips[i].To = offset
 		}
 	}
-	return max(skips.StartFor(offset), start)
+	return max(skips.StartFor(offset), start), nil
 }
 
-// hasRecords reports whether a batch with records overlaps [from, to). What cannot be read counts as records.
-func (l *Log) hasRecords(from, to int64) (found bool) {
+// hasRecords reports whether a batch with records overlaps [from, to). Damage counts as records, since another attempt
+// would show no more. A failed read is an error only if no other segment has such a batch.
+func (l *Log) hasRecords(from, to int64) (found bool, failure error) {
 	list := *l.list.Load()
-	for i := max(list.find(from), 0); i < len(list) && list[i].base < to && !found; i++ {
+	for i := max(list.find(from), 0); i < len(list) && list[i].base < to; i++ {
 		err := list[i].scan(max(from, list[i].base), logPosition{offset: to}, func(scan *scanner, _ vfs.File) (bool, error) {
 			found = scan.entry.Magic < 2 || scan.entry.Size > batch.HeaderSize
 			return !found, nil
 		})
-		found = found || err != nil
+		if _, damaged := errors.AsType[*CorruptError](err); found || damaged {
+			return true, nil
+		}
+		failure = cmp.Or(failure, err)
 	}
-	return found
+	return false, failure
 }
 
 // fillers are the offsets that the fillers at the start of a segment span.
@@ -102,17 +157,17 @@ type fillers struct {
 	final   bool  // something else follows them, so appends cannot change the range
 }
 
-// leadingFillers reads the file only if the cached result may be outdated. It finds nothing in a file that cannot be
-// read, and leaves it to the readers of the records to report that.
-func (s *segment) leadingFillers() fillers {
+// leadingFillers reads the file only if the cached result may be outdated. Damage ends the fillers. After a
+// failed read, it returns those that it has found so far.
+func (s *segment) leadingFillers() (fillers, error) {
 	size := s.size.Load()
 	if cached := s.fillers.Load(); cached != nil && (cached.final || cached.size == size) {
-		return *cached
+		return *cached, nil
 	}
 	handles := s.log.handles
 	file, err := handles.acquire(&s.data, s, logExt)
 	if err != nil {
-		return fillers{}
+		return fillers{}, err
 	}
 	defer handles.release(&s.data)
 	buf := handles.blocks.get()
@@ -126,17 +181,20 @@ func (s *segment) leadingFillers() fillers {
 		found.To = scan.entry.LastOffset + 1
 		header, err := scan.header()
 		if err != nil {
-			return fillers{}
+			return fillers{}, err
 		}
 		if skipped.IsLoss(header) {
 			found.lossEnd = found.To
 		}
 	}
 	found.final = err != io.EOF
-	if err == nil || err == io.EOF {
+	switch {
+	case err == nil || err == io.EOF:
 		s.fillers.Store(&found)
+	case !isDamage(err):
+		return found, err
 	}
-	return found
+	return found, nil
 }
 
 // formerSkips are the ranges that a log had before it last deleted segments.

@@ -1,14 +1,17 @@
 package log
 
 import (
+	"errors"
 	"math"
 	"slices"
+	"syscall"
 	"testing"
 	"time"
 
 	"gregor/log/batch"
 	"gregor/log/compact"
 	"gregor/log/skipped"
+	"gregor/log/vfs/faultfs"
 )
 
 func TestSkippedOffsetsExpireWithTheNextRecord(t *testing.T) {
@@ -103,18 +106,71 @@ func (l gapLog) roll() {
 	must(l.t, l.Flush())
 }
 
+func (l gapLog) mustStartFor(offset int64) int64 {
+	start, err := l.StartFor(offset)
+	must(l.t, err)
+	return start
+}
+
 func TestStartPassesAGapOnlyWithARecord(t *testing.T) {
 	l := newGapLog(t, options(newFS(t)))
 	for offset, want := range map[int64]int64{
 		1: 1, gapFrom: gapFrom, gapFrom + 1: gapFrom, gapEnd: gapFrom, gapEnd + 1: gapEnd + 1,
 	} {
-		if got := l.StartFor(offset); got != want {
+		if got := l.mustStartFor(offset); got != want {
 			t.Errorf("without the records below %d the log starts at %d, want %d", offset, got, want)
 		}
 	}
 	must(t, l.MoveStart(gapFrom+5)) // as a leader of another release may have done
-	if got := l.StartFor(gapEnd); got != gapFrom+5 {
+	if got := l.mustStartFor(gapEnd); got != gapFrom+5 {
 		t.Errorf("a log that starts inside the gap is to start at %d, want %d", got, gapFrom+5)
+	}
+}
+
+// failReads makes the segment of the gap unreadable.
+func (l gapLog) failReads(disk *faultfs.FS) (heal func()) {
+	list := *l.list.Load()
+	return disk.Add(faultfs.Rule{Kind: faultfs.Read, Path: list[list.find(gapFrom)].path(logExt), Err: syscall.EIO})
+}
+
+func TestRetentionWaitsForAnUnreadableGap(t *testing.T) {
+	disk := faultfs.New(newFS(t))
+	l := gapLog{mustOpen(t, options(disk)), t}
+	l.follow(l.records(0))
+	l.follow(skipped.Filler(gapFrom, gapEnd-1, 0))
+	everything := Retention{Ms: -1, Bytes: 0}
+	heal := l.failReads(disk)
+	if _, err := l.Retain(t.Context(), everything); !errors.Is(err, syscall.EIO) || l.StartOffset() != 0 {
+		t.Fatalf("retention moves the start to %d, with the error %v", l.StartOffset(), err)
+	}
+	heal()
+	if retain(t, l.Log, everything); l.StartOffset() != gapFrom {
+		t.Errorf("retention moves the start to %d, want %d", l.StartOffset(), gapFrom)
+	}
+}
+
+func TestStartPassesAnUnreadableGapOnlyWithAReadableRecord(t *testing.T) {
+	for _, isKnown := range []bool{false, true} {
+		disk := faultfs.New(newFS(t))
+		l := newGapLog(t, options(disk))
+		l.roll()
+		l.follow(l.records(gapEnd + 2))
+		offsets := []int64{gapFrom + 1, gapEnd, gapEnd + 1}
+		if isKnown {
+			l.Skips()
+			offsets = []int64{gapEnd + 1}
+		}
+		l.failReads(disk)
+		for _, offset := range offsets {
+			if start, err := l.StartFor(offset); !errors.Is(err, syscall.EIO) {
+				t.Errorf("without the records below %d the log starts at %d, with the error %v", offset, start, err)
+			}
+		}
+		for _, offset := range []int64{gapFrom, gapEnd + 3} {
+			if got := l.mustStartFor(offset); got != offset {
+				t.Errorf("without the records below %d the log starts at %d", offset, got)
+			}
+		}
 	}
 }
 
@@ -134,7 +190,7 @@ func TestCompactionKeepsAGap(t *testing.T) {
 	if got := l.Skips(); !slices.Equal(got, skipped.Ranges{{From: gapFrom, To: gapEnd}}) {
 		t.Errorf("after compaction the skips are %v", got)
 	}
-	if got := l.StartFor(gapEnd + 4); got != gapFrom {
+	if got := l.mustStartFor(gapEnd + 4); got != gapFrom {
 		t.Errorf("a trim that deletes no record after the gap moves the start to %d, want %d", got, gapFrom)
 	}
 	retain(t, l.Log, Retention{Ms: -1, Bytes: 1})

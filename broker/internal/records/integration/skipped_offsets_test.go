@@ -6,6 +6,7 @@ import (
 	"os"
 	"path/filepath"
 	"strings"
+	"syscall"
 	"testing"
 
 	"github.com/twmb/franz-go/pkg/kerr"
@@ -19,6 +20,7 @@ import (
 	"gregor/broker/internal/testkit/kafkatest"
 	"gregor/internal/testkit/waittest"
 	"gregor/log/batch"
+	"gregor/log/vfs/faultfs"
 )
 
 // skipTo continues partition 0 at each of the offsets, as a restore does.
@@ -68,6 +70,26 @@ func TestDeletedSkippedOffsetsAreNoLostJobs(t *testing.T) {
 	brokertest.Must(t, j.Partition(jobTopic, 0).Log.MoveStart(2_000_001))
 	j.worker("w").wantFetch("2000001-2000001/1")
 	j.awaitLosses("[{g jobs deleted 2}]")
+}
+
+func TestTrimFailsWhileAGapCannotBeRead(t *testing.T) {
+	t.Parallel()
+	b, disk := brokertest.StartWithoutCommitLog(t)
+	j := &jobs{Broker: b, admin: b.Dial()}
+	j.admin.CreateTopic(jobTopic, 1)
+	j.write("a")
+	heal := disk.Add(faultfs.Rule{Kind: faultfs.Read, Path: "00000000000000000001.log", Err: syscall.EIO})
+	j.skipTo(2_000_000)
+	wantTrim := func(response string, start int64) {
+		t.Helper()
+		got := deletedBy(j.admin, 1, kafkatest.DeleteRecordsRequest(jobTopic, 0, 2_000_000))
+		if now := j.Partition(jobTopic, 0).Log.StartOffset(); got != response || now != start {
+			t.Fatalf("the response is %q and the log starts at %d, want %q and %d", got, now, response, start)
+		}
+	}
+	wantTrim(fmt.Sprint(kerr.KafkaStorageError.Code, " -1 "), 0)
+	heal()
+	wantTrim("0 2000000 ", 1)
 }
 
 // Release 0.5 handed out skipped offsets, and stored their failed deliveries.

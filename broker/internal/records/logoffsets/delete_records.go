@@ -22,7 +22,8 @@ import (
 //
 //   - Offset -1 means the high watermark. A higher offset is out of range; one below the log start changes nothing.
 //   - The log start stays before skipped offsets until a record after them is deleted. No record lies between it and
-//     the requested offset, so the low watermark of a success is at least that offset, as clients expect.
+//     the requested offset, so the low watermark of a success is at least that offset, as clients expect. If the disk
+//     fails to show whether offsets were skipped there, the partition gets KAFKA_STORAGE_ERROR, which is retriable.
 //   - With one replica, acknowledged records count as below the high watermark: the request waits for their sync.
 //   - Topics without delete in cleanup.policy get POLICY_VIOLATION, and internal topics INVALID_TOPIC_EXCEPTION.
 //   - Mirror topics get POLICY_VIOLATION too, because they follow the log start of their source.
@@ -75,7 +76,14 @@ func (h *Handler) handleDeleteRecords(ctx context.Context, req api.Request) wire
 				one.ErrorCode = kafkaerr.Code(err)
 				continue
 			}
-			d := recordDeletion{partition: part, below: below, start: newLogStart(lookups, part, below), result: one}
+			start, err := newLogStart(lookups, part, below)
+			if err != nil {
+				h.logger.Warn("records cannot be deleted, because the log cannot be read; check the disk",
+					"topic", in.Topic, "partition", p.Partition, "error", err)
+				one.ErrorCode = kerr.KafkaStorageError.Code
+				continue
+			}
+			d := recordDeletion{partition: part, below: below, start: start, result: one}
 			deletions = append(deletions, d)
 			waits = append(waits, syncbarrier.Wait{Partition: part, End: below, Done: d.setError})
 		}
@@ -141,9 +149,9 @@ func (h *Handler) deleteRecords(req api.Request, deletions []recordDeletion, res
 }
 
 // newLogStart returns where the log of p starts without its records below an offset.
-func newLogStart(ctx context.Context, p *replica.Partition, below int64) int64 {
+func newLogStart(ctx context.Context, p *replica.Partition, below int64) (int64, error) {
 	if p.Topic.Config().Restoring {
-		return below // a copy takes the start of its original
+		return below, nil // a copy takes the start of its original
 	}
 	return wholelog.Waiting(ctx, p).StartFor(below)
 }

@@ -340,7 +340,11 @@ func (k *Keeper) repeatTrim(w *waiter, start int64) error {
 			return err
 		}
 	}
-	if _, err := w.Follower.MoveStart(w.Log.StartFor(start)); err != nil {
+	start, err := w.Log.StartFor(start)
+	if err != nil {
+		return err
+	}
+	if _, err := w.Follower.MoveStart(start); err != nil {
 		return err
 	}
 	if err := k.config.Dirs.CheckpointStartsOf(w.ID()); err != nil {

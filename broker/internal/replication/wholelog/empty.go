@@ -39,8 +39,11 @@ func (l Log) Headers(offset int64, limit log.ReadLimit) iter.Seq2[log.EntryHeade
 
 // StartFor is skipped.Ranges.StartFor for both tiers. A range that the store cannot show counts as records, so that a
 // trim does not depend on the store.
-func (l Log) StartFor(offset int64) int64 {
-	offset = l.Log.StartFor(offset)
+func (l Log) StartFor(offset int64) (int64, error) {
+	offset, err := l.Log.StartFor(offset)
+	if err != nil {
+		return 0, err
+	}
 	for l.IsRemote(offset - 1) {
 		skip, found := l.remoteSkip(offset - 1)
 		start := skipped.Ranges{skip}.StartFor(offset)
@@ -49,7 +52,7 @@ func (l Log) StartFor(offset int64) int64 {
 		}
 		offset = max(start, l.StartOffset())
 	}
-	return offset
+	return offset, nil
 }
 
 // remoteSkip returns the skipped range with which the remote segment that holds an offset begins.
