@@ -40,7 +40,7 @@ func symptoms() (all []symptom) {
 	}
 	failures(byOutage, context.DeadlineExceeded.Error(), os.ErrDeadlineExceeded.Error(), syscall.ECONNREFUSED.Error(),
 		kerr.NotLeaderForPartition.Message, kerr.NotEnoughReplicas.Message,
-		"no connection", "the cluster's quorum has no majority", "the quorum's log", "the quorum's leader",
+		"no connection", "the cluster's quorum has no majority", "the quorum's leader",
 		"did not answer", "session has ended")
 	failures(byDiskError, syscall.EIO.Error())
 	failures(byFullDisk, syscall.ENOSPC.Error())
@@ -89,6 +89,7 @@ const (
 		the backup is set up, but the controller; segments cannot be copied to the store; segments cannot be deleted from;
 		a copy that is listed as unfinished is complete; segments that were not listed are complete;
 		tiered storage cannot work on partitions; tiered storage does not respond; the schema registry cannot;
+		tiered storage and the backup wait for the metadata;
 		the reports of lost records cannot be read; partitions take no requests until their logs have skipped;
 		the quorum's log on this node is a copy; a part of the last backup is stored again`
 

@@ -192,7 +192,12 @@ func (g *Guard) record(err error) {
 	case g.isMistake(err) && (before == nil || !g.isMistake(before.err)):
 		g.c.Logger.Error("the remote store refuses this broker; segments stay on the local disk",
 			"store", g.c.Location.String(), "error", err)
-	case before == nil:
+	case before != nil && errors.Is(err, errMetadata) == errors.Is(before.err, errMetadata):
+		// This cause has been logged.
+	case errors.Is(err, errMetadata):
+		g.c.Logger.Warn("tiered storage and the backup wait for the metadata; segments stay on the local disk",
+			"store", g.c.Location.String(), "error", err)
+	case !g.isMistake(err):
 		g.c.Logger.Warn("the remote store is unavailable; segments stay on the local disk",
 			"store", g.c.Location.String(), "error", err)
 	}

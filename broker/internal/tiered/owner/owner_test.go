@@ -1,6 +1,7 @@
 package owner
 
 import (
+	"context"
 	"errors"
 	"fmt"
 	"log/slog"
@@ -199,6 +200,47 @@ func TestFullStoreAllowsDeletionsAfterRestart(t *testing.T) {
 		return map[memstore.Op]memstore.Fault{memstore.Put: memstore.Fail}[op]
 	})
 	must(t, start(t, c).Delete(t.Context(), "segment"))
+}
+
+// stalledTree fails its reads while stalled is set.
+type stalledTree struct {
+	meta.Tree
+	stalled bool
+}
+
+func (s *stalledTree) Get(ctx context.Context, path string) ([]byte, int32, error) {
+	if s.stalled {
+		return nil, 0, errors.New("the disk is slow")
+	}
+	return s.Tree.Get(ctx, path)
+}
+
+func TestWarningSaysWhetherTheMetadataOrTheStoreFails(t *testing.T) {
+	const ofMetadata, ofStore = "wait for the metadata", "the remote store is unavailable"
+	var logged strings.Builder
+	store := memstore.New()
+	c := newCluster(t, store)
+	tree := &stalledTree{Tree: c.Tree}
+	c.Tree, c.Logger = tree, slog.New(slog.NewTextHandler(&logged, nil))
+	g := start(t, c)
+	start(t, c.node(1, store)) // raises the generation, which g must look up
+	wantWarning := func(want, other string) {
+		t.Helper()
+		logged.Reset()
+		if g.Check(t.Context()) == nil || g.Check(t.Context()) == nil {
+			t.Fatal("a check has passed")
+		}
+		if got := logged.String(); strings.Count(got, want) != 1 || strings.Contains(got, other) {
+			t.Errorf("the log has %q, want one warning with %q", got, want)
+		}
+	}
+	tree.stalled = true
+	wantWarning(ofMetadata, ofStore)
+	store.SetFaults(func(memstore.Op, string) memstore.Fault { return memstore.Fail })
+	wantWarning(ofStore, ofMetadata)
+	tree.stalled = false
+	store.SetFaults(nil)
+	must(t, g.Check(t.Context()))
 }
 
 // backUp returns a cluster with a copy of the metadata of c.
