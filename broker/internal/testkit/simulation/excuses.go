@@ -21,6 +21,7 @@ const (
 	storedAgain        excuse = "a retry after the deletion of a delayed record stores it again"
 	gapInStore         excuse = "the log start passes a gap that only a failing store has"
 	lostMarker         excuse = "a transaction of version 1 hangs after a loss until the operator ends it"
+	compactedOutcome   excuse = "a transaction of version 2 hangs after a loss, because compaction has removed its outcome"
 	erasureWithoutRoom excuse = "erasure waits for room"
 
 	// These are about warnings.
@@ -45,7 +46,7 @@ const (
 func allExcuses() (names []string) {
 	for _, e := range []excuse{
 		requestedElection, earlierAttempt, passedInGap, hiddenByTrim, resetToEnd, storedAgain, gapInStore,
-		lostMarker, erasureWithoutRoom, damagedNode, unrecordedDeletion, stillSetAside, unreplayedRecords,
+		lostMarker, compactedOutcome, erasureWithoutRoom, damagedNode, unrecordedDeletion, stillSetAside, unreplayedRecords,
 		movedAfterCrash, idleConnection, trimmedWaiting, overtakenConsumer, loweredSegments, tinyOffsetSegments,
 		earlyDeletion, jobWithoutRoom, compactedQueue, movedReplicaGone, remoteMetadataAway,
 	} {

@@ -8,11 +8,13 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"gregor/broker/internal/testkit/kafkatest"
+	"gregor/internal/config/systemtopic"
 	"gregor/internal/protocol"
+	"gregor/log/batch"
 )
 
-// ErrNeedlessHang is the violation of a transaction that waits for the operator, although it has version 2, or nothing
-// has happened to its partition that can lose a marker.
+// ErrNeedlessHang is the violation of a transaction that waits for the operator, although nothing has happened to its
+// partition that can lose a marker, or although it has version 2 and its outcome is still stored.
 var ErrNeedlessHang = errors.New("a hanging transaction without a cause")
 
 // endHanging ends a transaction whose outcome a partition has lost, as docs/reference/groups.md tells the operator to.
@@ -29,7 +31,15 @@ func (r *drawnRun) endHanging(t *drawnTopic, h *history) error {
 		if i < 0 || txn.Status != protocol.TxnHanging || !txn.Uncertain {
 			continue
 		}
-		if !r.journal.excuses(lostMarker, r.draw.has(firstTransactions) && r.mayHaveLostMarker(t, h)) {
+		reason, applies := lostMarker, r.mayHaveLostMarker(t, h)
+		if applies && !r.draw.has(firstTransactions) {
+			isStored, err := r.storesOutcome(txn.ProducerID, txn.ProducerEpoch)
+			if err != nil {
+				return err
+			}
+			reason, applies = compactedOutcome, !isStored
+		}
+		if !r.journal.excuses(reason, applies) {
 			r.failf("%w: %s", ErrNeedlessHang, txn.Text)
 			return nil
 		}
@@ -42,6 +52,61 @@ func (r *drawnRun) endHanging(t *drawnTopic, h *history) error {
 // because a transaction can stay open during its checks.
 func (r *drawnRun) mayHaveLostMarker(t *drawnTopic, h *history) bool {
 	return r.causesOfLoss(t, h, t.allowed.presentRisks())|h.setbacksSoFar().inRound != 0
+}
+
+// storesOutcome reports whether __transaction_state still has the outcome of a transaction of version 2.
+// Compaction keeps only the latest state of a producer.
+func (r *drawnRun) storesOutcome(producerID int64, epoch int16) (bool, error) {
+	m, err := r.admin.metadata(r.ctx, r.admin.anyNode())
+	if err != nil {
+		return false, err
+	}
+	for index := int32(0); ; index++ {
+		states := &partition{topic: systemtopic.Transactions, index: index}
+		described := describe(m, states)
+		if index > 0 && len(described.Replicas) == 0 {
+			return false, nil
+		}
+		var got reading
+		if err := r.readToEnd(described.Leader, states, &got); err != nil {
+			return false, err
+		}
+		if found, err := hasOutcome(got.batches, producerID, epoch); found || err != nil {
+			return found, err
+		}
+	}
+}
+
+// hasOutcome searches batches of __transaction_state. In version 2, the end of a transaction has the next epoch.
+func hasOutcome(states []byte, producerID int64, epoch int16) (bool, error) {
+	var reader batch.Reader
+	for len(states) > 0 {
+		header, err := batch.ReadHeader(states)
+		if err != nil {
+			return false, err
+		}
+		if err := reader.Reset(states[:header.Size()], 0); err != nil {
+			return false, err
+		}
+		states = states[header.Size():]
+		for record := (batch.Record{}); reader.Next(&record); {
+			if record.Value == nil {
+				continue
+			}
+			var v kmsg.TxnMetadataValue
+			if err := v.ReadFrom(record.Value); err != nil {
+				return false, err
+			}
+			isDecided := v.State >= kmsg.TransactionStatePrepareCommit && v.State <= kmsg.TransactionStateCompleteAbort
+			if isDecided && v.ProducerID == producerID && v.ProducerEpoch == epoch+1 {
+				return true, nil
+			}
+		}
+		if err := reader.Err(); err != nil {
+			return false, err
+		}
+	}
+	return false, nil
 }
 
 // writeMarker does what gregor cluster txn commit or abort does, with the outcome that the writer knows.
