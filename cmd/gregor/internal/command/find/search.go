@@ -46,7 +46,8 @@ type search struct {
 	notJSON bool  // some values could not be searched for fields
 	opaque  protocol.OpaqueKeys
 
-	unordered bool // see protocol.Found
+	unordered   bool                   // see protocol.Found
+	unavailable []protocol.Unavailable // in the latest step
 }
 
 func (s *search) run(ctx context.Context, q protocol.SearchQuery) error {
@@ -80,6 +81,9 @@ func (s *search) run(ctx context.Context, q protocol.SearchQuery) error {
 	}
 	if err != nil && !errors.Is(err, errEnough) {
 		return err
+	}
+	if err != nil && len(s.unavailable) > 0 {
+		s.session.Warnf("there may be newer matches: %s", unsearched(s.unavailable))
 	}
 	if latest, err = s.conclusion(ctx, q, &shown, latest); err != nil {
 		return err
@@ -167,7 +171,7 @@ func (s *search) walk(ctx context.Context, q *protocol.SearchQuery, each func([]
 			return err
 		}
 		s.opaque.Add(f.Opaque)
-		s.unordered = s.unordered || f.Unordered
+		s.unordered, s.unavailable = s.unordered || f.Unordered, f.Unavailable
 		if s.held, s.notJSON = max(s.held, f.Held), s.notJSON || f.NotJSON; len(f.Records) > 0 {
 			err := each(f.Records)
 			if errors.Is(err, errEnough) {
@@ -205,9 +209,12 @@ func (s *search) incomplete(f protocol.Found, busy error) error {
 	if len(f.Unavailable) == 0 {
 		return errors.New("the search is incomplete, because the brokers make no progress; try again")
 	}
-	first := f.Unavailable[0]
-	return fmt.Errorf("the search is incomplete: %s could not be searched; partition %d: %s",
-		terminal.Count(len(f.Unavailable), "partition"), first.Partition, first.Detail)
+	return fmt.Errorf("the search is incomplete: %s", unsearched(f.Unavailable))
+}
+
+func unsearched(partitions []protocol.Unavailable) string {
+	return fmt.Sprintf("%s could not be searched; partition %d: %s",
+		terminal.Count(len(partitions), "partition"), partitions[0].Partition, partitions[0].Detail)
 }
 
 // show draws the progress in thousandths, since the total changes as records come and go.
