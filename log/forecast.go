@@ -92,7 +92,7 @@ func (q *retentionPass) forecast(ctx context.Context) ([]SegmentForecast, error)
 	}
 	deletable, err := q.deletable(gone)
 	if err != nil {
-		return nil, err
+		deletable = gone // they may go as soon as the disk reads again, and Retain reports the error
 	}
 	for i := deletable; i < gone; i++ {
 		all[i].Verdict, all[i].DueMs = KeepSkipped, math.MaxInt64

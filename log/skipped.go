@@ -90,8 +90,8 @@ func (l *Log) MayLackMarker(open ProducerInfo) bool {
 
 // StartFor is skipped.Ranges.StartFor for the local segments. It does not lead below the local start.
 //
-// It fails if the result depends on what the disk cannot read. A readable record after that place settles the result,
-// so a bad sector does not keep the start from moving for good.
+// It fails if the result depends on what the disk cannot read. A readable record in a later segment settles the
+// result, so a bad sector does not keep the start from moving for good.
 func (l *Log) StartFor(offset int64) (int64, error) {
 	for {
 		list := l.list.Load()

@@ -143,6 +143,9 @@ func TestRetentionWaitsForAnUnreadableGap(t *testing.T) {
 	if _, err := l.Retain(t.Context(), everything); !errors.Is(err, syscall.EIO) || l.StartOffset() != 0 {
 		t.Fatalf("retention moves the start to %d, with the error %v", l.StartOffset(), err)
 	}
+	if forecast, err := l.Forecast(t.Context(), everything); err != nil || !forecast.Segments[0].Verdict.Deletes() {
+		t.Errorf("the forecast is %+v, with the error %v", forecast, err)
+	}
 	heal()
 	if retain(t, l.Log, everything); l.StartOffset() != gapFrom {
 		t.Errorf("retention moves the start to %d, want %d", l.StartOffset(), gapFrom)
