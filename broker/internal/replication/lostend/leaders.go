@@ -340,9 +340,9 @@ func (k *Keeper) repeatTrim(w *waiter, start int64) error {
 			return err
 		}
 	}
-	start, err := w.Log.StartFor(start)
-	if err != nil {
-		return err
+	// The partition has no leader until this is done, so it does not wait for a disk that cannot read trimmed records.
+	if beforeGap, err := w.Log.StartFor(start); err == nil {
+		start = beforeGap
 	}
 	if _, err := w.Follower.MoveStart(start); err != nil {
 		return err
