@@ -47,7 +47,7 @@ type search struct {
 	opaque  protocol.OpaqueKeys
 
 	unordered   bool                   // see protocol.Found
-	unavailable []protocol.Unavailable // in the latest step
+	unavailable []protocol.Unavailable // in the latest step that has given matches without them
 }
 
 func (s *search) run(ctx context.Context, q protocol.SearchQuery) error {
@@ -171,7 +171,10 @@ func (s *search) walk(ctx context.Context, q *protocol.SearchQuery, each func([]
 			return err
 		}
 		s.opaque.Add(f.Opaque)
-		s.unordered, s.unavailable = s.unordered || f.Unordered, f.Unavailable
+		s.unordered = s.unordered || f.Unordered
+		if len(f.Records) > 0 && len(f.Unavailable) > 0 {
+			s.unavailable = f.Unavailable
+		}
 		if s.held, s.notJSON = max(s.held, f.Held), s.notJSON || f.NotJSON; len(f.Records) > 0 {
 			err := each(f.Records)
 			if errors.Is(err, errEnough) {
