@@ -202,11 +202,7 @@ func (o *options) fillDefaults(fs *flag.FlagSet) {
 		o.volume = limits
 	}
 	if o.base != "" {
-		for own, base := range map[string]string{report.Gregor: report.GregorBase, report.GregorNoSync: report.GregorBaseNoSync} {
-			if i := slices.Index(o.targets, own); i >= 0 && !slices.Contains(o.targets, base) {
-				o.targets = slices.Insert(o.targets, i+1, base)
-			}
-		}
+		o.addBases()
 	}
 	warm, window, settle, rounds := 40*time.Second, 5*time.Second, 5*time.Second, cmp.Or(o.suite.rounds, 3)
 	switch {
@@ -233,6 +229,20 @@ func (o *options) fillDefaults(fs *flag.FlagSet) {
 	if o.brief {
 		o.clusterRounds = o.rounds
 	}
+}
+
+// addBases puts the brokers of -base after all of this build, so that each follows the same kind of run as its
+// counterpart. Where a machine takes unused memory back, a run is faster after one that has used much of it.
+func (o *options) addBases() {
+	var bases []string
+	last := -1
+	for i, own := range o.targets {
+		base := map[string]string{report.Gregor: report.GregorBase, report.GregorNoSync: report.GregorBaseNoSync}[own]
+		if base != "" && !slices.Contains(o.targets, base) {
+			bases, last = append(bases, base), i
+		}
+	}
+	o.targets = slices.Insert(o.targets, last+1, bases...)
 }
 
 // folders fills in the defaults of the folders and makes them absolute, since brokers run elsewhere.

@@ -79,6 +79,17 @@ func TestBaseRunsBesideGregor(t *testing.T) {
 	}
 }
 
+func TestEachBuildRunsItsVariantsInTheSameOrder(t *testing.T) {
+	o, err := parse([]string{"-from", "saved.json", "-suite", "manual", "-base", "old"})
+	if err != nil {
+		t.Fatal(err)
+	}
+	want := []string{report.Gregor, report.GregorNoSync, report.GregorBase, report.GregorBaseNoSync, report.KafkaDefault}
+	if !slices.Equal(o.targets, want) {
+		t.Errorf("targets %q, want %q", o.targets, want)
+	}
+}
+
 func TestManualComparesLikeWithLikeOnOneVolume(t *testing.T) {
 	o, err := parse([]string{"-from", "saved.json", "-suite", "manual"})
 	if err != nil {
