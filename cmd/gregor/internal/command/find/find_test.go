@@ -86,15 +86,17 @@ func TestACountLeavesAPositionBehindThePrintedRecords(t *testing.T) {
 func TestACountThatIsReachedNamesWhatWasNotSearched(t *testing.T) {
 	var out, errOut strings.Builder
 	session := &admin.Session{Streams: terminal.Streams{Out: &out, Err: &errOut}}
-	s := search{session: session, count: 1}
+	s := search{session: session, count: 2}
 	s.out = &printer{session: session, writer: recordio.NewWriter(session.Streams, "", nil)}
-	s.ask = func(context.Context, protocol.SearchQuery) (protocol.Found, error) {
+	s.ask = func(_ context.Context, q protocol.SearchQuery) (protocol.Found, error) {
 		found := protocol.Found{Records: []protocol.Record{{Value: protocol.Field{Data: []byte("a"), Size: 1}}}, Next: "5"}
-		found.Unavailable = []protocol.Unavailable{{Partition: 1, Detail: "no leader"}}
+		if q.After == "" { // the partition is back for the second step
+			found.Unavailable = []protocol.Unavailable{{Partition: 1, Detail: "no leader"}}
+		}
 		return found, nil
 	}
 	clitest.Check(t, s.run(t.Context(), protocol.SearchQuery{}))
-	if out.String() != "a\n" || !strings.Contains(errOut.String(), "could not be searched; partition 1: no leader") {
+	if out.String() != "a\na\n" || !strings.Contains(errOut.String(), "could not be searched; partition 1: no leader") {
 		t.Errorf("got %q and %q", &out, &errOut)
 	}
 }
