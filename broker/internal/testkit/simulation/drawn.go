@@ -71,10 +71,8 @@ type drawnRun struct {
 	// haltedAt has when a full disk has last made a node ask for a restart, by its name.
 	haltedAt sync.Map
 
-	mu   sync.Mutex // held to change these, and by other goroutines to read them
+	mu   sync.Mutex // held to change live, and by other goroutines to read it
 	live []*drawnTopic
-	// calmFrom is when all faults and their effects are over, or zero while there are some.
-	calmFrom time.Time
 }
 
 // RunDrawn draws a setup, settings, workloads, faults and actions of an operator from the seed, and checks what that
@@ -226,9 +224,6 @@ func (r *drawnRun) disturb(losesWrites bool) {
 	r.disturbed = true
 	r.losesWrites = r.losesWrites || losesWrites
 	r.availability.suspend()
-	r.mu.Lock()
-	r.calmFrom = time.Time{}
-	r.mu.Unlock()
 	for _, t := range r.live {
 		r.allowLoss(t.allowed, t.allowed.risksOfFaults(r.losesWrites))
 	}
@@ -247,18 +242,10 @@ func (r *drawnRun) becomeCalm() {
 	r.disturbed, r.losesWrites = false, false
 	r.destroyed, r.outageBesideDestruction = false, false
 	r.healIncidents()
-	r.mu.Lock()
-	defer r.mu.Unlock()
-	if r.calmFrom.IsZero() {
-		r.calmFrom = time.Now().Add(calmDelay + max(0, time.Until(r.lingersUntil), time.Until(r.scrubbedAt)))
-	}
 }
 
-func (r *drawnRun) isCalm() bool {
-	r.mu.Lock()
-	defer r.mu.Unlock()
-	return !r.calmFrom.IsZero() && time.Now().After(r.calmFrom)
-}
+// isCalm reports whether all faults and their effects are over.
+func (r *drawnRun) isCalm() bool { return r.incidents.present("")&byOutage == 0 }
 
 // rushWriters makes the writers write without a pause, and returns in the middle of that.
 func (r *drawnRun) rushWriters() {

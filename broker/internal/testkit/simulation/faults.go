@@ -30,7 +30,7 @@ type fault struct {
 	destroys bool
 	// disaster means that drawDisaster draws it.
 	disaster bool
-	// causes are those of the warnings that it explains, besides byOutage.
+	// causes are those of the warnings that it explains, besides byOutage. A crash is noted where it happens.
 	causes cause
 
 	// These are about a fault that is alone in the standard setup, where producers may wait for maxWait.
@@ -53,24 +53,24 @@ func allFaults() []fault {
 func processFaults() []fault {
 	return []fault{
 		{name: "restart", begin: (*drawnRun).beginRestart},
-		{name: "kill", begin: (*drawnRun).beginKill, causes: byCrash},
-		{name: "power-cut", begin: (*drawnRun).beginPowerCut, losesWrites: true, causes: byCrash, silent: true},
-		{name: "power-cut-in-job", begin: (*drawnRun).beginPowerCutInJob, losesWrites: true, causes: byCrash},
+		{name: "kill", begin: (*drawnRun).beginKill},
+		{name: "power-cut", begin: (*drawnRun).beginPowerCut, losesWrites: true, silent: true},
+		{name: "power-cut-in-job", begin: (*drawnRun).beginPowerCutInJob, losesWrites: true},
 		{
 			name: "blackout", begin: (*drawnRun).beginBlackout,
-			needs: isCluster, losesWrites: true, causes: byCrash, total: true, lasts: instant,
+			needs: isCluster, losesWrites: true, total: true, lasts: instant,
 		},
 		{name: "restart-all", begin: (*drawnRun).beginRestartOfAll, needs: isCluster, total: true},
 		{name: "slow-stop", begin: (*drawnRun).beginSlowStop, keepsUp: true, causes: byStall},
 		{
 			name: "flapping", begin: (*drawnRun).beginFlapping, needs: isStandard,
-			losesWrites: true, causes: byCrash, repeated: true, lasts: 25 * time.Second,
+			losesWrites: true, repeated: true, lasts: 25 * time.Second,
 		},
 		{
 			name: "moving-leaders", begin: (*drawnRun).beginMovingLeaders,
-			needs: isStandard, causes: byCrash, repeated: true, lasts: instant,
+			needs: isStandard, repeated: true, lasts: instant,
 		},
-		{name: "topics-while-down", begin: (*drawnRun).beginTopicsWhileDown, needs: isStandard, causes: byCrash},
+		{name: "topics-while-down", begin: (*drawnRun).beginTopicsWhileDown, needs: isStandard},
 		{name: "storm", begin: (*drawnRun).beginStorm, needs: isStandard, total: true, lasts: instant},
 	}
 }
@@ -98,14 +98,14 @@ func diskFaults() []fault {
 		},
 		{
 			name: "failed-writes", begin: failing(faultfs.Write, 0),
-			losesWrites: true, causes: byDiskError | byCrash,
+			losesWrites: true, causes: byDiskError,
 		},
 		{
 			name: "short-writes", begin: failing(faultfs.Write, 30),
-			losesWrites: true, causes: byDiskError | byCrash,
+			losesWrites: true, causes: byDiskError,
 		},
-		{name: "failed-syncs", begin: failing(faultfs.Sync, 0), losesWrites: true, causes: byDiskError | byCrash},
-		{name: "failed-reads", begin: failing(faultfs.Read, 0), losesWrites: true, causes: byDiskError | byCrash},
+		{name: "failed-syncs", begin: failing(faultfs.Sync, 0), losesWrites: true, causes: byDiskError},
+		{name: "failed-reads", begin: failing(faultfs.Read, 0), losesWrites: true, causes: byDiskError},
 	}
 }
 
@@ -120,7 +120,7 @@ func networkFaults() []fault {
 		{name: "packet-loss", begin: breaking(simnet.Lossy), needs: isStandard, causes: byLink, repeated: true},
 		{name: "flapping-network", begin: (*drawnRun).beginFlappingNetwork, needs: isCluster, repeated: true},
 		{name: "dropped-responses", begin: (*drawnRun).beginDroppedResponses, needs: hasApplication},
-		{name: "kill-without-dns", begin: (*drawnRun).beginKillWithoutDNS, needs: isStandard, causes: byDNS | byCrash},
+		{name: "kill-without-dns", begin: (*drawnRun).beginKillWithoutDNS, needs: isStandard, causes: byDNS},
 		{name: "silent-dns", begin: (*drawnRun).beginSilentDNS, needs: isCluster, causes: byDNS},
 		{name: "failing-store", begin: (*drawnRun).beginFailingStore, needs: (*draw).hasStore, causes: byStore},
 	}
@@ -136,7 +136,7 @@ func machineFaults() []fault {
 		{name: "full-raft-disk", begin: onDisk((*disk).fillRaft), needs: isCluster, causes: byFullDisk},
 		{
 			name: "failed-raft-writes", begin: (*drawnRun).beginFailedRaftWrites,
-			needs: isCluster, losesWrites: true, causes: byDiskError | byCrash,
+			needs: isCluster, losesWrites: true, causes: byDiskError,
 		},
 	}
 }
@@ -149,15 +149,15 @@ func damagingFaults() []fault {
 		},
 		{
 			name: "damaged-file", begin: (*drawnRun).beginDamagedFile,
-			needs: isCluster, destroys: true, causes: byDamage | byCrash, lasts: 2 * time.Second,
+			needs: isCluster, destroys: true, causes: byDamage, lasts: 2 * time.Second,
 		},
 		{
 			name: "removed-file", begin: (*drawnRun).beginRemovedFile,
-			needs: isCluster, destroys: true, causes: byDamage | byCrash, lasts: instant,
+			needs: isCluster, destroys: true, causes: byDamage, lasts: instant,
 		},
 		{
 			name: "removed-directory", begin: (*drawnRun).beginRemovedDirectory,
-			needs: isCluster, destroys: true, causes: byDamage | byCrash,
+			needs: isCluster, destroys: true, causes: byDamage,
 		},
 		{
 			name: "new-disk", begin: (*drawnRun).beginNewDisk,

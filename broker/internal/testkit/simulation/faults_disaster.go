@@ -20,11 +20,11 @@ func disastrousFaults() []fault {
 	return []fault{
 		{
 			name: lostMajority, begin: (*drawnRun).beginLostMajority, needs: canRecover,
-			disaster: true, destroys: true, causes: byDamage | byCrash | byDisaster,
+			disaster: true, destroys: true, causes: byDamage | byDisaster,
 		},
 		{
 			name: lostDisks, begin: (*drawnRun).beginLostDisks, needs: canRestore,
-			disaster: true, causes: byCrash | byDisaster,
+			disaster: true, causes: byDisaster,
 		},
 	}
 }

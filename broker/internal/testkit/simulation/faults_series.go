@@ -74,7 +74,6 @@ func (r *drawnRun) beginTopicsWhileDown(n *node) func() {
 	old := pick(r.random, r.live)
 	r.retire(old)
 	r.remove(old.name)
-	clear(r.agreedUpTo)
 	r.createDrawn(standardTopic(old.name, 1+r.random.Int32N(3)))
 	return r.starting(n)
 }

@@ -146,8 +146,8 @@ func (r *drawnRun) expectOn(n *node, causes cause) {
 
 // inject begins a fault, and returns what ends it.
 func (r *drawnRun) inject(f fault, victim *node) (end func()) {
-	// Damage lasts longer than the outage that comes with it. A crash is noted where it happens.
-	causes := byOutage | f.causes&^(byCrash|byDamage)
+	// Damage lasts longer than the outage that comes with it.
+	causes := byOutage | f.causes&^byDamage
 	i := r.incidents.add(&incident{causes: causes, node: victim.name(), replicas: victim.directories(), injected: true})
 	if f.causes&byDamage != 0 {
 		r.incidents.add(&incident{causes: byDamage, node: i.node, replicas: i.replicas, ended: time.Now()})

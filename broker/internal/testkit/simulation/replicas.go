@@ -70,7 +70,7 @@ func batchesBelow(log []byte, offset int64) (below []byte, end int64) {
 	return log, end
 }
 
-// checkReplicasAgree compares the disks for all topics but those with drawn settings.
+// checkReplicasAgree compares the disks for all topics but the drawn ones.
 func (r *drawnRun) checkReplicasAgree(s scope, due dueEnds) error {
 	if s == everything {
 		clear(r.agreedUpTo)
@@ -80,8 +80,8 @@ func (r *drawnRun) checkReplicasAgree(s scope, due dueEnds) error {
 		return err
 	}
 	for _, p := range r.allPartitions(m) {
-		if r.drawnReplicas[p.topic] > 0 && !r.draw.standard {
-			continue // checkReplicas knows what its settings allow
+		if r.drawnReplicas[p.topic] > 0 {
+			continue // checkReplicas compares each of its replicas with what was sent
 		}
 		if err := r.compareReplicas(p, describe(m, p).Replicas, due); err != nil {
 			return fmt.Errorf("%s: %w", p, err)
