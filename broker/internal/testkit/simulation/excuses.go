@@ -22,6 +22,7 @@ const (
 	gapInStore         excuse = "the log start passes a gap that only a failing store has"
 	lostMarker         excuse = "a transaction of version 1 hangs after a loss until the operator ends it"
 	compactedOutcome   excuse = "a transaction of version 2 hangs after a loss, because compaction has removed its outcome"
+	workOnFullDisk     excuse = "a full disk stops a replica before retention or compaction is done"
 	erasureWithoutRoom excuse = "erasure waits for room"
 
 	// These are about warnings.
@@ -48,7 +49,7 @@ func allExcuses() (names []string) {
 		requestedElection, earlierAttempt, passedInGap, hiddenByTrim, resetToEnd, storedAgain, gapInStore,
 		lostMarker, compactedOutcome, erasureWithoutRoom, damagedNode, unrecordedDeletion, stillSetAside, unreplayedRecords,
 		movedAfterCrash, idleConnection, trimmedWaiting, overtakenConsumer, loweredSegments, tinyOffsetSegments,
-		earlyDeletion, jobWithoutRoom, compactedQueue, movedReplicaGone, remoteMetadataAway,
+		earlyDeletion, workOnFullDisk, jobWithoutRoom, compactedQueue, movedReplicaGone, remoteMetadataAway,
 	} {
 		names = append(names, string(e))
 	}

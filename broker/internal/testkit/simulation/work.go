@@ -186,10 +186,14 @@ type owedWork struct {
 // the writers have ended.
 func (r *drawnRun) findOwedWork(isFull bool) (owed []owedWork) {
 	for _, t := range r.live {
-		p, err := r.policyOf(t.name)
+		var p policy
+		r.await(ErrUnavailable, "describing "+t.name, promisedWait, func() (err error) {
+			p, err = r.policyOf(t.name)
+			return err
+		})
 		// Retention waits for deliveries, which wait like producers.
 		delivers := t.settings[deliverTo] != ""
-		if err != nil || (isFull && delivers) {
+		if isFull && delivers {
 			continue
 		}
 		// Only the leader can apply the limit then, and the segments of its followers begin elsewhere.
@@ -235,14 +239,19 @@ func (r *drawnRun) isOwed(w owedWork, p policy) bool {
 	return isThere && (w.job != "compaction" || p.replaced(segments, room) != nil)
 }
 
-// awaitWork requires that the work which is due now gets done. It gives up if the cluster stops being whole.
+// awaitWork requires that the work which is due now gets done. It gives up only if a full disk has stopped a replica
+// or a node, which then needs the operator.
 func (r *drawnRun) awaitWork(owed []owedWork, situation string) {
-	for began := time.Now(); len(owed) > 0 && r.sleep(workPause) && r.isWhole(); {
+	for began := time.Now(); len(owed) > 0 && r.sleep(workPause); {
 		owed = slices.DeleteFunc(owed, func(w owedWork) bool {
 			p, err := r.policyOf(w.history.topic)
 			return err == nil && !r.isOwed(w, p)
 		})
-		if len(owed) > 0 && time.Since(began) > workTime {
+		mayBeFull := r.draw.isTight() && r.causesOn("")&byFullDisk != 0
+		if len(owed) == 0 || r.journal.excuses(workOnFullDisk, mayBeFull && !r.isWhole()) {
+			return
+		}
+		if time.Since(began) > workTime {
 			w := owed[0]
 			r.failf("%w: %s, %s has not removed %s of %s from %s within %v",
 				ErrWorkUndone, situation, w.job, w.witness, w.history.name, w.node.name(), workTime)
