@@ -12,7 +12,6 @@ import (
 	"strings"
 	"time"
 
-	"gregor/internal/problem"
 	"gregor/log"
 	"gregor/log/batch"
 )
@@ -36,6 +35,10 @@ type erasedRecord struct {
 // awaitErased searches every disk and the store for the records of deleted topics and for trimmed ones. It needs a
 // whole cluster.
 func (r *drawnRun) awaitErased() {
+	if r.draw.isTight() {
+		// The manual gives no time for erasing without room. With this much, a copy of all records fits.
+		r.journal.printf("enlarge the disks to %d MiB", r.space.size.Add(15*r.space.size.Load())>>20)
+	}
 	erased := r.erasedRecords()
 	for began := time.Now(); len(erased) > 0; {
 		err := cmp.Or(r.searchDisks(erased), r.searchStore(erased))
@@ -44,9 +47,7 @@ func (r *drawnRun) awaitErased() {
 		}
 		r.journal.printf("the search of the disks goes on: %v", err)
 		if time.Since(began) >= erasureTime {
-			if !r.journal.excuses(erasureWithoutRoom, r.erasureMayWait()) {
-				r.check(err)
-			}
+			r.check(err)
 			return
 		}
 		if !r.sleep(searchPause) {
@@ -122,12 +123,6 @@ func (e erasedRecord) mayStayIn(path string) bool {
 	}
 	_, isSetAside := log.KeptKindOf(filepath.Base(path))
 	return !e.deleted && (isSetAside || strings.HasSuffix(dir, "-stray"))
-}
-
-// erasureMayWait reports whether health says that erasing waits on a tight disk.
-func (r *drawnRun) erasureMayWait() bool {
-	problems, _ := r.problems() // without them, nothing excuses it
-	return r.draw.isTight() && problems.Has(problem.RetentionStalled)
 }
 
 // namesIn returns the names of the records anywhere in a file, including those in compressed batches.

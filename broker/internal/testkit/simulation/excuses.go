@@ -13,17 +13,16 @@ type excuse string
 
 const (
 	// These are about records.
-	requestedElection  excuse = "an unclean election that the operator has requested passes over a sound replica"
-	earlierAttempt     excuse = "a second unclean election brings back an earlier attempt of a write"
-	passedInGap        excuse = "a second unclean election brings back records that a consumer has passed"
-	hiddenByTrim       excuse = "a trim that has failed hides records from a consumer"
-	resetToEnd         excuse = "a consumer that has missed a record resets to the end"
-	storedAgain        excuse = "a retry after the deletion of a delayed record stores it again"
-	gapInStore         excuse = "the log start passes a gap that only a failing store has"
-	lostMarker         excuse = "a transaction of version 1 hangs after a loss until the operator ends it"
-	compactedOutcome   excuse = "a transaction of version 2 hangs after a loss, because compaction has removed its outcome"
-	workOnFullDisk     excuse = "a full disk stops a replica before retention or compaction is done"
-	erasureWithoutRoom excuse = "erasure waits for room"
+	requestedElection excuse = "an unclean election that the operator has requested passes over a sound replica"
+	earlierAttempt    excuse = "a second unclean election brings back an earlier attempt of a write"
+	passedInGap       excuse = "a second unclean election brings back records that a consumer has passed"
+	hiddenByTrim      excuse = "a trim that has failed hides records from a consumer"
+	resetToEnd        excuse = "a consumer that has missed a record resets to the end"
+	storedAgain       excuse = "a retry after the deletion of a delayed record stores it again"
+	gapInStore        excuse = "the log start passes a gap that only a failing store has"
+	lostMarker        excuse = "a transaction of version 1 hangs after a loss until the operator ends it"
+	compactedOutcome  excuse = "a transaction of version 2 hangs after a loss, because compaction has removed its outcome"
+	workOnFullDisk    excuse = "a full disk stops a replica before retention or compaction is done"
 
 	// These are about warnings.
 	damagedNode        excuse = "a node with damaged files warns of anything"
@@ -47,7 +46,7 @@ const (
 func allExcuses() (names []string) {
 	for _, e := range []excuse{
 		requestedElection, earlierAttempt, passedInGap, hiddenByTrim, resetToEnd, storedAgain, gapInStore,
-		lostMarker, compactedOutcome, erasureWithoutRoom, damagedNode, unrecordedDeletion, stillSetAside, unreplayedRecords,
+		lostMarker, compactedOutcome, damagedNode, unrecordedDeletion, stillSetAside, unreplayedRecords,
 		movedAfterCrash, idleConnection, trimmedWaiting, overtakenConsumer, loweredSegments, tinyOffsetSegments,
 		earlyDeletion, workOnFullDisk, jobWithoutRoom, compactedQueue, movedReplicaGone, remoteMetadataAway,
 	} {
