@@ -124,10 +124,8 @@ func problemCauses() map[problem.Kind]func(*drawnRun, problem.Problem) bool {
 		},
 		problem.WritesRefused: func(r *drawnRun, p problem.Problem) bool { return r.hasLoweredSegments(p.Subject.Name) },
 		// The group of the readers commits made-up offsets, at a pace of its own.
-		problem.GroupSlow: func(_ *drawnRun, p problem.Problem) bool { return p.Subject == problem.Group(readertest.Group) },
-		problem.GroupRebalancing: func(r *drawnRun, _ problem.Problem) bool {
-			return r.incidents.present("")&byOutage != 0 || len(r.draw.actions) > 0
-		},
+		problem.GroupSlow:        func(_ *drawnRun, p problem.Problem) bool { return p.Subject == problem.Group(readertest.Group) },
+		problem.GroupRebalancing: func(r *drawnRun, _ problem.Problem) bool { return !r.isCalm() },
 	}
 }
 
