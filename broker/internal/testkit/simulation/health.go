@@ -5,8 +5,10 @@ import (
 	"errors"
 	"fmt"
 	"math"
+	"path/filepath"
 	"regexp"
 	"slices"
+	"strings"
 	"time"
 
 	"gregor/internal/problem"
@@ -16,6 +18,9 @@ import (
 
 // locksQuietTime is longer than the locks of any drawn queue.
 const locksQuietTime = 45 * time.Second
+
+// nearlyFullPercent is a little below the level from which health reports disk_space.
+const nearlyFullPercent = 85
 
 // question asks the next node what a command of gregor would.
 func (r *drawnRun) question(name string, subject, answer any) error {
@@ -88,19 +93,17 @@ func excuseOfProblem(kind problem.Kind) excuse { return excuse("problem: " + kin
 // problemCauses says for each kind of problem when a cluster that is whole may still have it.
 func problemCauses() map[problem.Kind]func(*drawnRun, problem.Problem) bool {
 	judgesTheSetup := func(*drawnRun, problem.Problem) bool { return true }
-	lacksRoom := func(r *drawnRun, _ problem.Problem) bool { return r.draw.isTight() }
 	nodeHasHad := func(causes cause) func(*drawnRun, problem.Problem) bool {
 		return func(r *drawnRun, p problem.Problem) bool { return r.incidents.ever(causes, "node"+p.Subject.Name) }
 	}
 	followsALoss := func(r *drawnRun, p problem.Problem) bool {
-		return nodeHasHad(byDamage)(r, p) || slices.ContainsFunc(slices.Concat(r.live, r.deleted), (*drawnTopic).hasHadSetback)
+		return nodeHasHad(byDamage)(r, p) || r.topicsWithSetbacksOn(p.Subject) != nil
 	}
 	return map[problem.Kind]func(*drawnRun, problem.Problem) bool{
 		problem.FewReplicas: judgesTheSetup, problem.NoSpareReplica: judgesTheSetup,
 		problem.DependsOnNode: judgesTheSetup, problem.DependsOnRack: judgesTheSetup,
-		// awaitWork judges whether the work would fit.
-		problem.DiskSpace: lacksRoom, problem.CompactionStalled: lacksRoom, problem.RetentionStalled: lacksRoom,
-		problem.JobStalled:      lacksRoom,
+		problem.DiskSpace: (*drawnRun).isNearlyFull, problem.JobStalled: (*drawnRun).mayLackRoom,
+		problem.CompactionStalled: (*drawnRun).mayLackRoom, problem.RetentionStalled: (*drawnRun).mayLackRoom,
 		problem.RepairedSegment: nodeHasHad(byDamage), problem.MovedReplicasKept: nodeHasHad(byCrash),
 		problem.RecordsSetAside: followsALoss, problem.MissingOffsets: followsALoss,
 		problem.UnreadDeleted: (*drawnRun).mayLoseUnread, problem.UnreadExpiring: (*drawnRun).mayLoseUnread,
@@ -114,8 +117,9 @@ func problemCauses() map[problem.Kind]func(*drawnRun, problem.Problem) bool {
 			})
 		},
 		// This is also how a leader reports that the store has records which its log has lost.
-		problem.RemoteCopyFailing: func(r *drawnRun, _ problem.Problem) bool {
-			return slices.ContainsFunc(r.live, func(t *drawnTopic) bool { return t.allowed.tiered && t.hasHadSetback() })
+		problem.RemoteCopyFailing: func(r *drawnRun, p problem.Problem) bool {
+			isTiered := func(t *drawnTopic) bool { return t.allowed.tiered }
+			return slices.ContainsFunc(r.topicsWithSetbacksOn(p.Subject), isTiered)
 		},
 		// Health reports these two for five minutes. The warnings and the writers judge each refusal.
 		problem.ClientsRefused: func(r *drawnRun, _ problem.Problem) bool {
@@ -127,6 +131,57 @@ func problemCauses() map[problem.Kind]func(*drawnRun, problem.Problem) bool {
 		problem.GroupSlow:        func(_ *drawnRun, p problem.Problem) bool { return p.Subject == problem.Group(readertest.Group) },
 		problem.GroupRebalancing: func(r *drawnRun, _ problem.Problem) bool { return !r.isCalm() },
 	}
+}
+
+// nodeOf returns the node that a problem is about, or nil.
+func (r *drawnRun) nodeOf(subject problem.Subject) *node {
+	if i := slices.IndexFunc(r.nodes, func(n *node) bool { return problem.Broker(n.id) == subject }); i >= 0 {
+		return r.nodes[i]
+	}
+	return nil
+}
+
+// topicsWithSetbacksOn returns the topics that may have lost records, and of which a node has a directory.
+func (r *drawnRun) topicsWithSetbacksOn(subject problem.Subject) (topics []*drawnTopic) {
+	n := r.nodeOf(subject)
+	for _, t := range slices.Concat(r.live, r.deleted) {
+		isOfTopic := func(dir string) bool { return strings.HasPrefix(dir, t.name+"-") }
+		if n != nil && t.hasHadSetback() && slices.ContainsFunc(n.directories(), isOfTopic) {
+			topics = append(topics, t)
+		}
+	}
+	return topics
+}
+
+// tightDisksOf returns the node that a problem is about and its log directories, unless they have room for anything.
+func (r *drawnRun) tightDisksOf(p problem.Problem) (*node, []string) {
+	if n := r.nodeOf(p.Subject); n != nil && r.draw.isTight() {
+		return n, n.logDirs
+	}
+	return nil, nil
+}
+
+func (r *drawnRun) isNearlyFull(p problem.Problem) bool {
+	n, logDirs := r.tightDisksOf(p)
+	return slices.ContainsFunc(logDirs, func(logDir string) bool {
+		used, _ := sizeBelow(n.disk.stored, logDir)
+		return used*100 >= r.space.size.Load()*nearlyFullPercent
+	})
+}
+
+// mayLackRoom reports whether the node of a problem has a replica whose copy would not fit on one of its disks.
+func (r *drawnRun) mayLackRoom(p problem.Problem) bool {
+	n, logDirs := r.tightDisksOf(p)
+	var fullest, largest int64
+	for _, logDir := range logDirs {
+		used, _ := sizeBelow(n.disk.stored, logDir)
+		fullest = max(fullest, used)
+		for _, dir := range n.directories() {
+			size, _ := sizeBelow(n.disk.stored, filepath.Join(logDir, dir))
+			largest = max(largest, size)
+		}
+	}
+	return n != nil && !fits(largest, largest, r.space.size.Load()-fullest)
 }
 
 // mayLoseUnread reports whether the topic of a group can delete records.
