@@ -77,12 +77,25 @@ func (r *drawnRun) causesOn(node string) cause {
 	if hasOverflowed || r.watermarks.mayStop(time.Now().Add(-promisedWait)) {
 		causes |= byFullDisk | byOutage
 	}
-	// Some files are only read by a start, however long after their damage.
 	hasFault := r.incidents.find(func(i *incident) bool { return i.node == node && i.isPresent() }) != nil
-	if hasFault && r.incidents.ever(byDamage, node) {
+	if hasFault && r.mayHaveUnreadDamage(node) {
 		causes |= byDamage
 	}
 	return causes
+}
+
+// mayHaveUnreadDamage reports whether a node was damaged, and no round has ended in which it was started after the
+// repair. Some files are only read by a start.
+func (r *drawnRun) mayHaveUnreadDamage(node string) bool {
+	damages := r.incidents.find(func(i *incident) bool { return i.causes&byDamage != 0 && i.node == node })
+	if damages == nil {
+		return false
+	}
+	last := damages[len(damages)-1]
+	return last.isOpen() || r.incidents.find(func(i *incident) bool {
+		isDowntime := i.node == node && !i.injected && i.causes&byOutage != 0
+		return isDowntime && i.ended.After(last.healed) && !i.isPresent()
+	}) == nil
 }
 
 // checkWarning is called with each warning and error that a broker logs.

@@ -42,6 +42,9 @@ func TestAWarningNeedsItsCauseOnItsNode(t *testing.T) {
 	healed := crash
 	healed.healed = time.Now().Add(-time.Second)
 	full := incident{causes: byFullDisk, node: "node1", injected: true}
+	damage := incident{causes: byDamage, node: "node1", healed: time.Now().Add(-time.Minute)}
+	restart := healed
+	restart.ended = healed.healed
 	for _, c := range []struct {
 		name, line string
 		had        []incident
@@ -50,6 +53,8 @@ func TestAWarningNeedsItsCauseOnItsNode(t *testing.T) {
 		{"its own crash", torn, []incident{crash}, true},
 		{"the crash of another", torn, []incident{{causes: byCrash, node: "node2"}}, false},
 		{"a crash that has healed", torn, []incident{healed}, false},
+		{"the first start after damage", `msg="a file is wrong" on=node1`, []incident{damage, crash}, true},
+		{"a later start", `msg="a file is wrong" on=node1`, []incident{damage, restart, crash}, false},
 		{"a kind with a number", `msg="broker 12 has a slow disk" on=node1`, []incident{{causes: byStall}}, true},
 		{"a word of a kind", `msg="the backup is on fire" on=node1`, []incident{{causes: byStore | byLoss}}, false},
 		{"a moved replica after a crash", moved, []incident{crash}, true},
