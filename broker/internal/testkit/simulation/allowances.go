@@ -41,17 +41,20 @@ func (w *watermarks) note(key, value string) {
 }
 
 // mayStop reports whether a full disk has been a reason to refuse writes since a time.
-func (w *watermarks) mayStop(since time.Time) bool {
+func (w *watermarks) mayStop(since time.Time) bool { return w.mayStopOn("", since) }
+
+// mayStopOn is mayStop for the disks of one node, or of any node for "".
+func (w *watermarks) mayStopOn(node string, since time.Time) bool {
 	w.mu.Lock()
 	defer w.mu.Unlock()
-	return w.space.reachedSince(w.stop-stopMargin, since.Add(-measureTime))
+	return w.space.reachedSince(node, w.stop-stopMargin, since.Add(-measureTime))
 }
 
 // mayDelete reports whether a full disk has been a reason to delete records early since a time.
 func (w *watermarks) mayDelete(since time.Time) bool {
 	w.mu.Lock()
 	defer w.mu.Unlock()
-	return w.delete > 0 && w.space.reachedSince(w.delete-deleteMargin, since.Add(-measureTime))
+	return w.delete > 0 && w.space.reachedSince("", w.delete-deleteMargin, since.Add(-measureTime))
 }
 
 // allowances say what the settings of a topic and the faults so far allow a cluster to do to its records. A change of a

@@ -31,6 +31,7 @@ type disk struct {
 	// paused is shut while the process is stopped.
 	paused gate
 
+	node    string
 	logDirs []string
 	space   *space
 	// atMost has an upper limit of the bytes in each log directory, so that few writes need a measurement.
@@ -47,6 +48,7 @@ func (r *run) newDiskOf(n *node, stored *crashfs.FS) *disk {
 	reads := newLatency(seed, readTime)
 	d := &disk{FS: faultfs.New(stored), stored: stored, random: rand.New(rand.NewPCG(seed, 0))}
 	d.fuse.released = make(chan struct{})
+	d.node = n.name()
 	d.logDirs, d.space, d.atMost = n.logDirs, r.space, make([]atomic.Int64, len(n.logDirs))
 	if r.space.size.Load() > 0 {
 		for i := range d.logDirs {
@@ -110,10 +112,10 @@ func (d *disk) hang(match func(faultfs.Op) bool) {
 func (d *disk) fill() {
 	d.full.Store(true)
 	d.refused.Store(true)
-	d.space.note(1, 1)
+	d.space.note(d.node, 1, 1)
 	d.onRepair(d.Add(faultfs.Rule{Match: needsSpace, Err: syscall.ENOSPC}), func() {
 		d.full.Store(false)
-		d.space.note(1, 1)
+		d.space.note(d.node, 1, 1)
 	})
 }
 

@@ -139,7 +139,7 @@ type run struct {
 
 func newWorld(o Options) *world {
 	w := &world{options: o, random: rand.New(rand.NewPCG(o.Seed, 0)), logDirs: 1, hasStore: o.Application}
-	w.space = &space{}
+	w.space = &space{nodes: map[string]*fullness{}}
 	w.journal = &journal{began: time.Now(), file: o.Log}
 	w.ctx, w.fail = context.WithCancelCause(context.Background())
 	w.network = simnet.New(o.Seed)

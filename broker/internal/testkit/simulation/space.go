@@ -16,30 +16,60 @@ import (
 // how full they have been.
 type space struct {
 	size atomic.Int64 // 0 if they have room for anything
-	// overflowedAt is when a write last found no room or a broker saw almost none, for any reason, in nanoseconds since
-	// 1970.
-	overflowedAt atomic.Int64
 
 	mu sync.Mutex
+	// nodes has the memory of each node by its name, and that of all together under "".
+	nodes map[string]*fullness
+}
+
+// fullness is how full some disks have been.
+type fullness struct {
 	// reached has, for each percentage, the last time at which a disk was that full for a reason that its broker could
 	// not help.
 	reached [101]time.Time
+	// overflowedAt is when a write last found no room or a broker saw almost none, for any reason.
+	overflowedAt time.Time
 }
 
-func (s *space) note(used, size int64) {
+func (s *space) change(node string, apply func(*fullness)) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	for percent := range min(used*100/size, 100) + 1 {
-		s.reached[percent] = time.Now()
+	for _, name := range []string{node, ""} {
+		if s.nodes[name] == nil {
+			s.nodes[name] = &fullness{}
+		}
+		apply(s.nodes[name])
 	}
 }
 
-// reachedSince reports whether a disk has been that full since a time. Passing work of its broker does not count.
-func (s *space) reachedSince(percent int64, since time.Time) bool {
+func (s *space) note(node string, used, size int64) {
+	now := time.Now()
+	s.change(node, func(f *fullness) {
+		for percent := range min(used*100/size, 100) + 1 {
+			f.reached[percent] = now
+		}
+	})
+}
+
+func (s *space) noteOverflow(node string) {
+	s.change(node, func(f *fullness) { f.overflowedAt = time.Now() })
+}
+
+// reachedSince reports whether a disk of a node, or of any node for "", has been that full since a time. Passing work
+// of its broker does not count.
+func (s *space) reachedSince(node string, percent int64, since time.Time) bool {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	at := s.reached[max(percent, 0)]
-	return !at.IsZero() && !at.Before(since)
+	f, level := s.nodes[node], max(percent, 0)
+	return f != nil && !f.reached[level].IsZero() && !f.reached[level].Before(since)
+}
+
+// hasOverflowed reports whether a disk of a node, or of any node for "", has lately had no room.
+func (s *space) hasOverflowed(node string) bool {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	f := s.nodes[node]
+	return f != nil && time.Since(f.overflowedAt) < measureTime
 }
 
 // isPassing reports whether a file or a directory only waits to be removed, or is a copy that can be made again.
@@ -87,7 +117,7 @@ func (d *disk) measureWith(logDir int, wanted int64) int64 {
 	if d.isFaulty() {
 		passing = 0 // the broker may be unable to remove them
 	}
-	d.space.note(used-passing+wanted, d.space.size.Load())
+	d.space.note(d.node, used-passing+wanted, d.space.size.Load())
 	d.atMost[logDir].Store(used)
 	return used
 }
@@ -101,12 +131,12 @@ func (d *disk) Usage(dir string) (vfs.Usage, error) {
 	if size := d.space.size.Load(); size > 0 {
 		usage = vfs.Usage{Total: size, Free: max(0, size-d.measure(d.logDirOf(dir)))}
 		if usage.Free*100 < size*stopMargin {
-			d.space.overflowedAt.Store(time.Now().UnixNano())
+			d.space.noteOverflow(d.node)
 		}
 	}
 	if d.full.Load() {
 		usage.Free = 0
-		d.space.note(usage.Total, usage.Total)
+		d.space.note(d.node, usage.Total, usage.Total)
 	}
 	return usage, nil
 }
@@ -131,7 +161,7 @@ func (d *disk) overflows(op faultfs.Op) bool {
 	}
 	if growth > 0 && d.measureWith(logDir, wanted)+growth > size {
 		d.refused.Store(true)
-		d.space.overflowedAt.Store(time.Now().UnixNano())
+		d.space.noteOverflow(d.node)
 		return true
 	}
 	d.atMost[logDir].Add(max(growth, 0))

@@ -73,9 +73,14 @@ func (r *drawnRun) causesOn(node string) cause {
 	causes := byDraw | r.incidents.present(node)
 	// A replica that catches up can fill a disk before its broker has removed what is waiting. The writers judge
 	// whether that may stop them.
-	hasOverflowed := time.Since(time.Unix(0, r.space.overflowedAt.Load())) < measureTime
-	if hasOverflowed || r.watermarks.mayStop(time.Now().Add(-promisedWait)) {
-		causes |= byFullDisk | byOutage
+	wasFull := func(node string) bool {
+		return r.space.hasOverflowed(node) || r.watermarks.mayStopOn(node, time.Now().Add(-promisedWait))
+	}
+	if wasFull(node) {
+		causes |= byFullDisk
+	}
+	if wasFull("") {
+		causes |= byOutage // the others see a node that cannot work
 	}
 	hasFault := r.incidents.find(func(i *incident) bool { return i.node == node && i.isPresent() }) != nil
 	if hasFault && r.mayHaveUnreadDamage(node) {

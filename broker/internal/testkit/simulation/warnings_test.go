@@ -71,6 +71,16 @@ func TestAWarningNeedsItsCauseOnItsNode(t *testing.T) {
 	}
 }
 
+func TestAFullDiskExplainsOnlyTheWarningsOfItsNode(t *testing.T) {
+	for node, want := range map[string]bool{"node1": true, "node2": false} {
+		r := newJudgedRun(t, nil)
+		r.space.note("node1", 1, 1)
+		if got := r.accepts(`msg="disk is full" on=` + node); got != want {
+			t.Errorf("the warning of %s is explained: %t, want %t", node, got, want)
+		}
+	}
+}
+
 func TestRecordsInTheCommitLogOutlastALogOnlyUntilAStart(t *testing.T) {
 	const (
 		whole = `msg="replica is set aside and copied from its leader again" on=node1 partition=b-0`
