@@ -57,7 +57,7 @@ func (w *watermarks) mayDelete(since time.Time) bool {
 	return w.delete > 0 && w.space.reachedSince("", w.delete-deleteMargin, since.Add(-measureTime))
 }
 
-// allowances say what the settings of a topic and the faults so far allow a cluster to do to its records. A change of a
+// allowances say what the settings of a topic allow a cluster to do to its records. A change of a
 // setting may take effect although its request fails, so they have the loosest value that was ever asked for.
 type allowances struct {
 	watermarks                 *watermarks
@@ -74,10 +74,6 @@ type allowances struct {
 	unsynced       bool // records are acknowledged before they are synced
 	onlyDeleted    bool // its cleanup.policy has been just delete
 	keepsFiles     bool // deleted files stay for longer than by default
-	// risks are the causes for which records may have been lost since the last audit, and everAtRisk says that there
-	// has been one.
-	risks      risk
-	everAtRisk bool
 }
 
 // risk is a set of causes of a loss that the manual allows.
@@ -165,44 +161,8 @@ func (a *allowances) shortestDelay() time.Duration {
 	return a.delay
 }
 
-// risksOfFaults returns what the settings add to faults. losesWrites says that one of them drops what is not synced.
-func (a *allowances) risksOfFaults(losesWrites bool) (r risk) {
+func (a *allowances) permitsUncleanElections() bool {
 	a.mu.Lock()
 	defer a.mu.Unlock()
-	if a.unclean {
-		r |= ofUncleanElection
-	}
-	if a.unsynced && losesWrites {
-		r |= ofUnsyncedWrites
-	}
-	return r
-}
-
-func (a *allowances) addRisks(r risk) {
-	a.mu.Lock()
-	defer a.mu.Unlock()
-	a.risks |= r
-	a.everAtRisk = a.everAtRisk || r != 0
-}
-
-// takeRisks returns the risks since its last call.
-func (a *allowances) takeRisks() risk {
-	a.mu.Lock()
-	defer a.mu.Unlock()
-	r := a.risks
-	a.risks = 0
-	return r
-}
-
-func (a *allowances) hasBeenAtRisk() bool {
-	a.mu.Lock()
-	defer a.mu.Unlock()
-	return a.everAtRisk
-}
-
-// presentRisks returns the risks since the last audit.
-func (a *allowances) presentRisks() risk {
-	a.mu.Lock()
-	defer a.mu.Unlock()
-	return a.risks
+	return a.unclean
 }

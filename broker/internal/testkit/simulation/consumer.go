@@ -206,7 +206,7 @@ func (c *consumer) accept(h *history, name []byte, record *kgo.Record) error {
 		return err
 	}
 	if e.visibility == withheld {
-		return fmt.Errorf("%w: %s gets %s of %s%s", ErrUncommitted, c, e, h.name, afterRisk(h))
+		return fmt.Errorf("%w: %s gets %s of %s", ErrUncommitted, c, e, h.name)
 	}
 	c.received[e] = true
 	if e.sent.After(c.newest[h]) {
@@ -237,7 +237,7 @@ func (c *consumer) checkProgress(since time.Time) error {
 	defer c.mu.Unlock()
 	for _, h := range c.topic.histories() {
 		if c.newest[h].Before(since) {
-			return fmt.Errorf("%s has no new record of %s%s; its last error is %v", c, h.name, afterRisk(h), c.lastErr)
+			return fmt.Errorf("%s has no new record of %s; its last error is %v", c, h.name, c.lastErr)
 		}
 	}
 	return nil
@@ -257,7 +257,7 @@ func (c *consumer) checkComplete(h *history, before time.Time) error {
 		}
 		due := e.ackedBefore(before) && e.visibility == visible && !excused
 		if due && !c.received[e] && !c.hasJumped(h, e) && !c.mayHavePassedInGap(h, e) {
-			return fmt.Errorf("%s lacks %s of %s%s; its last error is %v", c, e, h.name, afterRisk(h), c.lastErr)
+			return fmt.Errorf("%s lacks %s of %s; its last error is %v", c, e, h.name, c.lastErr)
 		}
 	}
 	return nil
@@ -281,11 +281,4 @@ func (c *consumer) mayHavePassedInGap(h *history, missing *entry) bool {
 		isBeyondGap = true
 	}
 	return c.run.journal.excuses(passedInGap, isBeyondGap && h.setbacks.elections > 1)
-}
-
-func afterRisk(h *history) string {
-	if h.allowed.hasBeenAtRisk() {
-		return ", whose log may have lost its end"
-	}
-	return ""
 }

@@ -66,7 +66,7 @@ func (c *consumer) checkDelivery(h *history, e *entry, record *kgo.Record) error
 	first, ok := c.delivered[e]
 	isTwice := ok && first.place != at.place && !e.repeatable
 	if isTwice && !c.run.journal.excuses(storedAgain, h.mayBeStoredAgain(e, first, at)) {
-		return fmt.Errorf("%w: %s of %s arrives as %+v and as %+v%s", ErrDelivery, e, h.name, first, at, afterRisk(h))
+		return fmt.Errorf("%w: %s of %s arrives as %+v and as %+v", ErrDelivery, e, h.name, first, at)
 	}
 	c.delivered[e] = at
 	if delay := h.allowed.shortestDelay(); time.Since(e.sent.Truncate(time.Millisecond))+h.allowed.clockError < delay {

@@ -10,8 +10,8 @@
 // cluster to another.
 //
 // To add a fault, list it in allFaults with the causes of its warnings. To add an action, list it in actions. Whatever
-// may delete or lose records must note that in allowances first. Any change of these lists changes what each seed
-// draws, so check the fixed seeds of TestDrawnSetups again.
+// may delete or lose records must note that in allowances or incidents first. Any change of these lists changes what
+// each seed draws, so check the fixed seeds of TestDrawnSetups again.
 //
 // The goroutine that calls RunDrawn injects the faults and does the checks. Each writer, consumer, starting broker and
 // flapping fault has a goroutine, and others watch how long the writers wait and what new leaders serve. The

@@ -40,6 +40,8 @@ type drawnRun struct {
 	// destroyed says that a node has lost data, and outageBesideDestruction that another fault has followed.
 	destroyed, outageBesideDestruction bool
 	focus                              *history // may be nil
+	// disaster is what the disaster of the round can do to every partition, or 0.
+	disaster risk
 	// alone is the fault of a round in the standard setup.
 	alone Survived
 	// watchesOffline says that the operator holds unclean elections.
@@ -225,22 +227,24 @@ func (r *drawnRun) disturb(losesWrites bool) {
 	r.losesWrites = r.losesWrites || losesWrites
 	r.availability.suspend()
 	for _, t := range r.live {
-		r.allowLoss(t.allowed, t.allowed.risksOfFaults(r.losesWrites))
+		// The permission counts, because a new leader may warn before a failing controller has logged its election.
+		if t.allowed.permitsUncleanElections() || (r.losesWrites && t.allowed.isUnsynced()) {
+			r.allowLoss(t.name)
+		}
 	}
 }
 
-func (r *drawnRun) allowLoss(a *allowances, risks risk) {
-	if risks != 0 {
-		r.expect(byLoss)
-		a.addRisks(risks)
-		r.mayGoBack.Store(true)
-		r.responses.Forget()
-	}
+// allowLoss notes that a topic may lose records in this round, or every topic for "".
+func (r *drawnRun) allowLoss(topic string) {
+	r.incidents.add(&incident{causes: byLoss, topic: topic, ended: time.Now()})
+	r.mayGoBack.Store(true)
+	r.responses.Forget()
 }
 
 func (r *drawnRun) becomeCalm() {
 	r.disturbed, r.losesWrites = false, false
 	r.destroyed, r.outageBesideDestruction = false, false
+	r.disaster = 0
 	r.healIncidents()
 }
 
@@ -392,15 +396,14 @@ func (r *drawnRun) checkWritten(t *drawnTopic, h *history, since time.Time) erro
 
 // auditTopic checks the records of a topic, and that a loss was reported.
 func (r *drawnRun) auditTopic(t *drawnTopic, whole bool) {
-	permitted := t.allowed.takeRisks()
 	hasLost := false
 	for _, h := range t.histories() {
 		h.closeTrims()
-		risks := r.settleLosses(t, h, permitted)
+		risks := r.settleLosses(t, h)
 		r.await(ErrRecords, "reading "+h.name, r.availability.patience(), func() error {
 			lost, err := r.audit(h, whole, risks)
 			if errors.Is(err, ErrUndeleted) || errors.Is(err, ErrReusedOffset) {
-				r.failf("%w%s", err, afterRisk(h))
+				r.check(err)
 			}
 			if lost == 0 {
 				return err
@@ -411,7 +414,7 @@ func (r *drawnRun) auditTopic(t *drawnTopic, whole bool) {
 		})
 		r.check(h.checkGaps())
 	}
-	if hasLost && permitted&ofRestore == 0 { // a restore has a report of its own
+	if hasLost && r.disaster != ofRestore { // a restore has a report of its own
 		r.await(ErrRecords, "reporting the loss", promisedWait, func() error { return r.checkLossReported(t.name) })
 	}
 }

@@ -72,9 +72,8 @@ func (r *drawnRun) beginLostMajority(n *node) func() {
 	}
 	survivor := pick(r.random, r.others(n))
 	lost := r.others(survivor)
-	for _, t := range r.live {
-		r.allowLoss(t.allowed, ofUnknownEnd)
-	}
+	r.disaster = ofUnknownEnd
+	r.allowLoss("")
 	r.cutPower(lost...)
 	for _, n := range lost {
 		r.incidents.add(&incident{causes: byDamage, node: n.name(), ended: time.Now()})
@@ -102,11 +101,10 @@ func (r *drawnRun) beginLostDisks(*node) func() {
 	r.sleep(r.between(0, 2*backupInterval))
 	r.rushWriters()
 	promised := r.newestMoment()
-	for _, t := range r.live {
-		r.allowLoss(t.allowed, ofRestore)
-		for _, h := range t.histories() {
-			h.noteBackup(promised)
-		}
+	r.disaster = ofRestore
+	r.allowLoss("")
+	for _, h := range r.histories() {
+		h.noteBackup(promised)
 	}
 	r.cutPower(r.nodes...)
 	for _, n := range r.nodes {

@@ -51,7 +51,7 @@ func (r *drawnRun) endHanging(t *drawnTopic, h *history) error {
 // mayHaveLostMarker reports whether a partition may have lost its end in this round. The round before counts too,
 // because a transaction can stay open during its checks.
 func (r *drawnRun) mayHaveLostMarker(t *drawnTopic, h *history) bool {
-	return r.causesOfLoss(t, h, t.allowed.presentRisks())|h.setbacksSoFar().inRound != 0
+	return r.causesOfLoss(t, h)|h.setbacksSoFar().inRound != 0
 }
 
 // storesOutcome reports whether __transaction_state still has the outcome of a transaction of version 2.

@@ -50,6 +50,7 @@ const (
 type incident struct {
 	causes cause
 	node   string // empty if it concerns all
+	topic  string // of a loss; empty if it concerns all
 	// replicas has the names of the directories that the node had.
 	replicas []string
 	// injected says that it is a fault of the draw, and not the result of one.
@@ -137,6 +138,13 @@ func (l *incidents) present(node string) (causes cause) {
 // expect notes something that concerns all nodes, until the cluster is whole again.
 func (r *drawnRun) expect(causes cause) {
 	r.incidents.add(&incident{causes: causes, ended: time.Now()})
+}
+
+// mayLose reports whether a topic may lose records now, or any topic for "".
+func (l *incidents) mayLose(topic string) bool {
+	return l.find(func(i *incident) bool {
+		return i.causes&byLoss != 0 && i.isPresent() && (topic == "" || i.topic == "" || i.topic == topic)
+	}) != nil
 }
 
 // expectOn is expect for a node that a fault hits besides its victim.

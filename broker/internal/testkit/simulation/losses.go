@@ -75,7 +75,7 @@ func (r *drawnRun) checkElection(w warning, confirmed bool) error {
 	if !confirmed {
 		return nil
 	}
-	if !requested && h.allowed.risksOfFaults(false)&ofUncleanElection == 0 {
+	if !requested && !h.allowed.permitsUncleanElections() {
 		return fmt.Errorf("%w: nobody has permitted one for %s", ErrNeedlessElection, h.name)
 	}
 	members, hasChanged := w["isr before"]
@@ -137,10 +137,9 @@ func (r *drawnRun) mayHaveShortened(t *drawnTopic, h *history, causes cause) boo
 	return isHit && !isAlone
 }
 
-// causesOfLoss returns the causes for which a partition may have lost its end in this round, given those that were
-// permitted.
-func (r *drawnRun) causesOfLoss(t *drawnTopic, h *history, permitted risk) risk {
-	happened := permitted &^ (ofUncleanElection | ofUnsyncedWrites)
+// causesOfLoss returns the causes for which a partition may have lost its end in this round.
+func (r *drawnRun) causesOfLoss(t *drawnTopic, h *history) risk {
+	happened := r.disaster
 	if h.allowed.isUnsynced() && r.mayHaveShortened(t, h, byPowerCut|byDiskError) {
 		happened |= ofUnsyncedWrites
 	}
@@ -154,8 +153,8 @@ func (r *drawnRun) causesOfLoss(t *drawnTopic, h *history, permitted risk) risk 
 }
 
 // settleLosses ends the round for a partition, and returns the causes for which it may lack records.
-func (r *drawnRun) settleLosses(t *drawnTopic, h *history, permitted risk) risk {
-	happened := r.causesOfLoss(t, h, permitted)
+func (r *drawnRun) settleLosses(t *drawnTopic, h *history) risk {
+	happened := r.causesOfLoss(t, h)
 	h.mu.Lock()
 	defer h.mu.Unlock()
 	s := &h.setbacks

@@ -342,7 +342,7 @@ func (r *drawnRun) electForOffline() {
 	for _, h := range r.histories() {
 		if d := describe(m, h.partition); d.Leader < 0 && len(d.Replicas) > 1 {
 			r.journal.printf("request an unclean election for %s", h.name)
-			r.allowLoss(h.allowed, ofUncleanElection)
+			r.allowLoss(h.topic)
 			h.requestElection()
 			r.elect(h, uncleanLeader)
 		}

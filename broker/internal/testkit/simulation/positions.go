@@ -111,7 +111,7 @@ func (c *consumer) checkMissed(h *history) error {
 	if h.mayHaveDeletedFrom(position) {
 		return nil
 	}
-	return fmt.Errorf("%w: %s at offset %d of %s%s", ErrNeedlessReset, c, position, h.name, afterRisk(h))
+	return fmt.Errorf("%w: %s at offset %d of %s", ErrNeedlessReset, c, position, h.name)
 }
 
 // mayHaveDeletedFrom reports whether the first thing that a log has stored at an offset or after it may have been

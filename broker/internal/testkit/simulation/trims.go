@@ -69,8 +69,8 @@ func (h *history) checkTrimmed(r reading) error {
 	seen, _ := h.decode(r) // the audit judges the content
 	for e, places := range seen {
 		if e.trimmed && places[0].offset == e.offset {
-			return fmt.Errorf("%w: a new leader starts %s at %d, and has the trimmed %s%s",
-				ErrUndeleted, h.name, r.from, e, afterRisk(h))
+			return fmt.Errorf("%w: a new leader starts %s at %d, and has the trimmed %s",
+				ErrUndeleted, h.name, r.from, e)
 		}
 	}
 	return nil

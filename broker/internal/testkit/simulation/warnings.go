@@ -66,6 +66,12 @@ func (w warning) partition() string {
 	return w["topic"] + "-" + w["partition"]
 }
 
+// topic returns the one that a warning is about, or "".
+func (w warning) topic() string {
+	name := w.partition()
+	return name[:max(0, strings.LastIndex(name, "-"))]
+}
+
 func (w warning) replica() string { return w["on"] + " " + w.partition() }
 
 // causesOn returns what can explain a warning of a node now, or of any node for "".
@@ -134,7 +140,7 @@ func (r *drawnRun) actOn(w warning) {
 		r.refusals.Store(w["reason"], true)
 	case w.is("segment is damaged", "replica is damaged"):
 		// Only a drawn topic can have a minimum as high as its replicas.
-		topic, _, _ := strings.Cut(w.partition(), "-")
+		topic := w.topic()
 		asks := strings.Contains(w["msg"]+w["error"]+w["fix"], "the partition has too few replicas for that")
 		if r.drawnReplicas[topic] > 0 && asks {
 			go r.lowerMinISR(topic)
@@ -145,7 +151,7 @@ func (r *drawnRun) actOn(w warning) {
 // isSymptom reports whether the table of symptoms explains a warning.
 func (r *drawnRun) isSymptom(w warning) bool {
 	here, anywhere := r.causesOn(w["on"]), r.causesOn("")
-	if h := r.historyOf(w.partition()); h != nil && !h.allowed.hasBeenAtRisk() {
+	if !r.incidents.mayLose(w.topic()) {
 		here &^= byLoss
 	}
 	if w.is("segment is damaged", "replica is damaged", "topic id is damaged") {

@@ -33,10 +33,11 @@ func (r *drawnRun) accepts(line string) bool {
 
 func TestAWarningNeedsItsCauseOnItsNode(t *testing.T) {
 	const (
-		torn     = `level=WARN msg="cutting a torn tail off the log; that is normal" on=node1`
-		moved    = `msg="log may be newer than the metadata and is set aside" on=node1 reason="` + setaside.Moved + `"`
-		lacks    = `msg="replica is damaged and leaves the ISR" on=node1 partition=b-0 error="starts at 9, but another replica at 5"`
-		scrubbed = `msg="objects in the remote store cannot be checked" on=node1 error=`
+		torn      = `level=WARN msg="cutting a torn tail off the log; that is normal" on=node1`
+		moved     = `msg="log may be newer than the metadata and is set aside" on=node1 reason="` + setaside.Moved + `"`
+		lacks     = `msg="replica is damaged and leaves the ISR" on=node1 partition=b-0 error="starts at 9, but another replica at 5"`
+		truncates = `msg="truncating committed records" on=node1 partition=`
+		scrubbed  = `msg="objects in the remote store cannot be checked" on=node1 error=`
 	)
 	crash := incident{causes: byOutage | byCrash, node: "node1", replicas: []string{"b-0"}}
 	healed := crash
@@ -57,6 +58,8 @@ func TestAWarningNeedsItsCauseOnItsNode(t *testing.T) {
 		{"a later start", `msg="a file is wrong" on=node1`, []incident{damage, restart, crash}, false},
 		{"a kind with a number", `msg="broker 12 has a slow disk" on=node1`, []incident{{causes: byStall}}, true},
 		{"a word of a kind", `msg="the backup is on fire" on=node1`, []incident{{causes: byStore | byLoss}}, false},
+		{"a loss in its topic", truncates + "a-0", []incident{{causes: byLoss, topic: "a"}}, true},
+		{"a loss in another topic", truncates + "__consumer_offsets-0", []incident{{causes: byLoss, topic: "a"}}, false},
 		{"a moved replica after a crash", moved, []incident{crash}, true},
 		{"a moved replica after an outage", moved, []incident{{causes: byOutage}}, false},
 		{"a log start after a crash on a full disk", lacks, []incident{crash, full}, true},
@@ -153,7 +156,7 @@ func TestAGapNeedsACauseInItsPartition(t *testing.T) {
 		r := newJudgedRun(t, c.settings, c.had...)
 		h := r.live[0].all[0]
 		h.entries = []*entry{{number: 0}, {number: 1, offset: skipped.MinOffsets}}
-		r.settleLosses(r.live[0], h, ofUncleanElection|ofUnsyncedWrites)
+		r.settleLosses(r.live[0], h)
 		if err := h.checkGaps(); !errors.Is(err, c.want) {
 			t.Errorf("%s: got %v, want %v", c.name, err, c.want)
 		}

@@ -192,7 +192,8 @@ func (w *writer) deliver(stop context.Context, burst ...*pending) {
 			w.producer = nil
 			return
 		}
-		hasGap := errors.Is(err, kerr.OutOfOrderSequenceNumber) && (w.history.allowed.hasBeenAtRisk() || w.isForgotten(err))
+		isOutOfOrder := errors.Is(err, kerr.OutOfOrderSequenceNumber)
+		hasGap := isOutOfOrder && (w.run.incidents.mayLose(w.history.topic) || w.isForgotten(err))
 		if w.open != nil && (hasGap || isFenced(err)) {
 			w.producer = nil
 			return
