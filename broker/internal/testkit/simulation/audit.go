@@ -109,6 +109,8 @@ func (h *history) compare(r reading, seen map[*entry][]sighting) (gone, lost []*
 			gone = append(gone, e)
 		case r.risks == ofRestore && e.ackedBefore(h.backedUp):
 			return nil, nil, fmt.Errorf("%w: the restore of %s lacks %s", ErrRecords, h.name, e)
+		case r.risks != 0 && e.offset < h.setbacks.safeBelow:
+			return nil, nil, fmt.Errorf("%w: %s lacks %s, which no power cut has found unsynced", ErrRecords, h.name, e)
 		case r.risks != 0 && e.sent.Before(r.risksEnd) && isInLostTail(e, seen):
 			lost = append(lost, e)
 		case e.offset < r.start:

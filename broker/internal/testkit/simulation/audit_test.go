@@ -16,14 +16,17 @@ func TestALossExcusesOnlyAnEarlierTail(t *testing.T) {
 	for _, test := range []struct {
 		name    string
 		missing []int
+		synced  int64
 		want    error
 	}{
 		{name: "the tail", missing: []int{1, 2}},
+		{name: "the unsynced tail", missing: []int{2}, synced: 2},
+		{name: "a synced record", missing: []int{1, 2}, synced: 2, want: ErrRecords},
 		{name: "a hole", missing: []int{1}, want: ErrRecords},
 		{name: "the head", missing: []int{0}, want: ErrRecords},
 		{name: "a later record", missing: []int{2, 3}, want: ErrRecords},
 	} {
-		h := &history{allowed: newAllowances(&watermarks{}, nil)}
+		h := &history{allowed: newAllowances(&watermarks{}, nil), setbacks: setbacks{safeBelow: test.synced}}
 		seen := map[*entry][]sighting{}
 		for i, offset := range []int64{0, 1, 2, skipped} {
 			e := &entry{number: i, offset: offset, sent: repaired.Add(-time.Second)}

@@ -5,12 +5,15 @@ import (
 	"context"
 	"errors"
 	"math"
+	"math/rand/v2"
 	"path/filepath"
 	"slices"
+	"strconv"
 	"strings"
 	"sync"
 	"time"
 
+	"gregor/log/batch"
 	"gregor/log/vfs"
 	"gregor/log/vfs/crashfs"
 )
@@ -53,6 +56,8 @@ type incident struct {
 	topic  string // of a loss; empty if it concerns all
 	// replicas has the names of the directories that the node had.
 	replicas []string
+	// syncedEnds has, for the end of a process, the offset up to which each replica of a drawn topic was synced.
+	syncedEnds map[string]int64
 	// injected says that it is a fault of the draw, and not the result of one.
 	injected bool
 	// ended is when the fault has ended, and healed when its last effect is over. Both are zero until they are known.
@@ -197,7 +202,9 @@ func (r *run) noteEnd(n *node) {
 	if n.process.stoppedCleanly {
 		causes = byOutage
 	}
-	i := r.incidents.add(&incident{causes: causes, node: n.name(), replicas: n.directories()})
+	i := r.incidents.add(&incident{
+		causes: causes, node: n.name(), replicas: n.directories(), syncedEnds: r.syncedEnds(n),
+	})
 	n.down = &downtime{incident: i, boots: n.process.boots, synced: n.process.hasSyncedAll}
 }
 
@@ -233,6 +240,37 @@ func (r *run) hasSyncedSegments(n *node) bool {
 		content, _ := vfs.ReadFile(synced, f.path, math.MaxInt32) // a file that is not there has no bytes
 		return !bytes.Equal(content, f.content)
 	})
+}
+
+// syncedEnds returns the offset below which a power cut can take nothing, for each replica of a drawn topic on a node.
+func (r *run) syncedEnds(n *node) map[string]int64 {
+	ends := map[string]int64{}
+	synced := n.disk.stored.CrashClone(rand.New(rand.NewPCG(0, 0)), crashfs.LoseAll())
+	for _, dir := range n.directories() {
+		topic, number, _ := strings.Cut(dir, "-")
+		if index, err := strconv.ParseInt(number, 10, 32); err == nil && r.drawnReplicas[topic] > 0 {
+			ends[dir] = n.syncedEnd(synced, &partition{topic: topic, index: int32(index)})
+		}
+	}
+	return ends
+}
+
+// syncedEnd follows the segments of a replica up to the first batch that is damaged, or that synced lacks.
+func (n *node) syncedEnd(synced vfs.FS, p *partition) (end int64) {
+	names, _ := n.segments(p) // a directory that has just been removed has none
+	for _, name := range names {
+		written, _ := vfs.ReadFile(n.disk.stored, name, math.MaxInt32) // a file that is not there has no bytes
+		kept, _ := vfs.ReadFile(synced, name, math.MaxInt32)
+		for len(written) > 0 {
+			header, err := batch.ReadHeader(written)
+			if err != nil || batch.Verify(written) != nil || !bytes.HasPrefix(kept, written[:header.Size()]) {
+				return end
+			}
+			end = header.LastOffset() + 1
+			written, kept = written[header.Size():], kept[header.Size():]
+		}
+	}
+	return end
 }
 
 // segmentFiles returns the segments of all replicas on a node.

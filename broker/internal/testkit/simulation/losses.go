@@ -3,6 +3,7 @@ package simulation
 import (
 	"errors"
 	"fmt"
+	"math"
 	"slices"
 	"strconv"
 	"strings"
@@ -33,6 +34,8 @@ type setbacks struct {
 	lastElection       time.Time
 	// inRound has the causes of a loss that the last audit has found, and inRun those of all audits.
 	inRound, inRun risk
+	// safeBelow is the offset below which the causes in inRound can have taken no record.
+	safeBelow int64
 	// judged counts the entries that have been searched for gaps.
 	judged int
 }
@@ -155,12 +158,29 @@ func (r *drawnRun) causesOfLoss(t *drawnTopic, h *history) risk {
 // settleLosses ends the round for a partition, and returns the causes for which it may lack records.
 func (r *drawnRun) settleLosses(t *drawnTopic, h *history) risk {
 	happened := r.causesOfLoss(t, h)
+	var safeBelow int64
+	if happened == ofUnsyncedWrites {
+		safeBelow = r.lowestSyncedEnd(h)
+	}
 	h.mu.Lock()
 	defer h.mu.Unlock()
 	s := &h.setbacks
 	s.requested, s.elected = false, false
 	s.inRound, s.inRun = happened, s.inRun|happened
+	s.safeBelow = safeBelow
 	return happened &^ ofUnknownEnd
+}
+
+// lowestSyncedEnd returns the offset below which each replica had synced its log, whenever its process ended in this
+// round.
+func (r *drawnRun) lowestSyncedEnd(h *history) int64 {
+	lowest := int64(math.MaxInt64)
+	for _, i := range r.incidents.find((*incident).isOpen) {
+		if end, hadReplica := i.syncedEnds[h.partition.String()]; hadReplica {
+			lowest = min(lowest, end)
+		}
+	}
+	return lowest
 }
 
 // checkGaps requires a cause in this round for each gap between the acknowledged offsets that is new.
