@@ -31,19 +31,26 @@ func (r *drawnRun) endHanging(t *drawnTopic, h *history) error {
 		if i < 0 || txn.Status != protocol.TxnHanging || !txn.Uncertain {
 			continue
 		}
-		reason, applies := lostMarker, r.mayHaveLostMarker(t, h)
-		if applies && !r.draw.has(firstTransactions) {
-			isStored, err := r.storesOutcome(txn.ProducerID, txn.ProducerEpoch)
-			if err != nil {
-				return err
-			}
-			reason, applies = compactedOutcome, !isStored
-		}
-		if !r.journal.excuses(reason, applies) {
-			r.failf("%w: %s", ErrNeedlessHang, txn.Text)
-			return nil
+		if err := r.checkHanging(t, h, txn); err != nil || r.ctx.Err() != nil {
+			return err
 		}
 		return r.writeMarker(h, txn.Partitions[i], txn.ProducerID)
+	}
+	return nil
+}
+
+// checkHanging fails the run unless a transaction has a cause to hang. It returns an error if it cannot tell yet.
+func (r *drawnRun) checkHanging(t *drawnTopic, h *history, txn protocol.Transaction) error {
+	reason, applies := lostMarker, r.mayHaveLostMarker(t, h)
+	if applies && !r.draw.has(firstTransactions) {
+		isStored, err := r.storesOutcome(txn.ProducerID, txn.ProducerEpoch)
+		if err != nil {
+			return err
+		}
+		reason, applies = compactedOutcome, !isStored
+	}
+	if !r.journal.excuses(reason, applies) {
+		r.failf("%w: %s", ErrNeedlessHang, txn.Text)
 	}
 	return nil
 }

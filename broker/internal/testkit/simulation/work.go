@@ -180,6 +180,7 @@ type owedWork struct {
 	node    *node
 	history *history
 	witness *entry
+	policy  policy
 }
 
 // findOwedWork returns what the settings require of the replicas, judging by their disks. Either a disk is full, or
@@ -204,12 +205,12 @@ func (r *drawnRun) findOwedWork(isFull bool) (owed []owedWork) {
 			for _, n := range r.nodes {
 				segments := h.readSegments(n)
 				if e := p.expired(segments, isFull); e != nil && p.deletes {
-					owed = append(owed, owedWork{"retention", n, h, e})
+					owed = append(owed, owedWork{"retention", n, h, e, p})
 				}
 				room := r.roomBeside(n, h)
 				h.mu.Lock()
 				if e := p.replaced(segments, room); e != nil && p.compacts {
-					owed = append(owed, owedWork{"compaction", n, h, e})
+					owed = append(owed, owedWork{"compaction", n, h, e, p})
 				}
 				h.mu.Unlock()
 			}
@@ -229,24 +230,21 @@ func (r *drawnRun) roomBeside(n *node, h *history) int64 {
 }
 
 // isOwed reports whether the record is still there, and for compaction, whether its copy still fits.
-func (r *drawnRun) isOwed(w owedWork, p policy) bool {
+func (r *drawnRun) isOwed(w owedWork) bool {
 	segments, room := w.history.readSegments(w.node), r.roomBeside(w.node, w.history)
 	isThere := slices.ContainsFunc(segments, func(s storedSegment) bool {
 		return slices.ContainsFunc(s.records, func(record storedRecord) bool { return record.entry == w.witness })
 	})
 	w.history.mu.Lock()
 	defer w.history.mu.Unlock()
-	return isThere && (w.job != "compaction" || p.replaced(segments, room) != nil)
+	return isThere && (w.job != "compaction" || w.policy.replaced(segments, room) != nil)
 }
 
 // awaitWork requires that the work which is due now gets done. It gives up only if a full disk has stopped a replica
 // or a node, which then needs the operator.
 func (r *drawnRun) awaitWork(owed []owedWork, situation string) {
 	for began := time.Now(); len(owed) > 0 && r.sleep(workPause); {
-		owed = slices.DeleteFunc(owed, func(w owedWork) bool {
-			p, err := r.policyOf(w.history.topic)
-			return err == nil && !r.isOwed(w, p)
-		})
+		owed = slices.DeleteFunc(owed, func(w owedWork) bool { return !r.isOwed(w) })
 		mayBeFull := r.draw.isTight() && r.causesOn("")&byFullDisk != 0
 		if len(owed) == 0 || r.journal.excuses(workOnFullDisk, mayBeFull && !r.isWhole()) {
 			return
