@@ -72,6 +72,7 @@ type allowances struct {
 	delay          time.Duration
 	unclean        bool // the controller may hold unclean elections by itself
 	unsynced       bool // records are acknowledged before they are synced
+	wantsSyncs     bool // the last request has set flush.messages to 1
 	onlyDeleted    bool // its cleanup.policy has been just delete
 	keepsFiles     bool // deleted files stay for longer than by default
 }
@@ -117,8 +118,9 @@ func (a *allowances) note(key, value string) {
 		a.delay = min(a.delay, time.Duration(number)*time.Millisecond)
 	case key == cleanupPolicy && value == "delete":
 		a.onlyDeleted = true
-	case key == flushMessages && number > 1:
-		a.unsynced = true
+	case key == flushMessages:
+		a.unsynced = a.unsynced || number > 1
+		a.wantsSyncs = number == 1
 	case key == uncleanElection && value == "true":
 		a.unclean = true
 	case key == "file.delete.delay.ms" && number > time.Minute.Milliseconds():
@@ -147,6 +149,19 @@ func (a *allowances) isUnsynced() bool {
 	a.mu.Lock()
 	defer a.mu.Unlock()
 	return a.unsynced
+}
+
+// isResumingSyncs reports whether the topic counts as unsynced, although the last request has asked for syncs.
+func (a *allowances) isResumingSyncs() bool {
+	a.mu.Lock()
+	defer a.mu.Unlock()
+	return a.unsynced && a.wantsSyncs
+}
+
+func (a *allowances) requireSyncs() {
+	a.mu.Lock()
+	defer a.mu.Unlock()
+	a.unsynced = false
 }
 
 func (a *allowances) keepsDeletedFiles() bool {

@@ -182,6 +182,7 @@ func (r *drawnRun) fillDisks() {
 
 // play runs the steps of a round, lets its faults end, and checks the cluster.
 func (r *drawnRun) play(round round) {
+	r.requireResumedSyncs()
 	r.stepsInRound = 0
 	r.focus = nil
 	if all := r.histories(); round.focus != 0 {

@@ -116,6 +116,21 @@ func (r *drawnRun) couldLead(node string, h *history) bool {
 	return hindrances == nil && r.causesOn(node)&harmful == 0 && !r.incidents.ever(byDamage, node)
 }
 
+// requireResumedSyncs is called between rounds. It ends the allowance of the topics whose flush.messages is 1 again,
+// once their brokers have had the time and the room to sync the earlier records and to store that.
+func (r *drawnRun) requireResumedSyncs() {
+	if time.Since(r.repairedAt) < settleTime || r.causesOn("")&byFullDisk != 0 {
+		return
+	}
+	for _, t := range r.live {
+		// The request may have failed, or an earlier one may have taken effect after it.
+		if t.allowed.isResumingSyncs() && r.awaitPolicy(t.name).syncs {
+			r.journal.printf("%s must sync again", t.name)
+			t.allowed.requireSyncs()
+		}
+	}
+}
+
 // mayHaveShortened reports whether one of some causes has hit a replica of a partition in this round, and no other
 // replica is sure to have kept running.
 func (r *drawnRun) mayHaveShortened(t *drawnTopic, h *history, causes cause) bool {

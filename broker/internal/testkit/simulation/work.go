@@ -34,9 +34,9 @@ const (
 // ErrWorkUndone is the violation of a record that retention or compaction must have removed.
 var ErrWorkUndone = errors.New("retention or compaction does not happen")
 
-// policy has the settings of a topic that say when its records must go.
+// policy has the settings of a topic that say when its records must go, and whether they are synced.
 type policy struct {
-	deletes, compacts           bool
+	deletes, compacts, syncs    bool
 	retentionMs, retentionBytes int64
 	minLagMs, maxLagMs          int64
 	dirtyRatio                  float64
@@ -63,10 +63,19 @@ func (r *drawnRun) policyOf(topic string) (policy, error) {
 	p := policy{
 		deletes: strings.Contains(values[cleanupPolicy], "delete"), compacts: strings.Contains(values[cleanupPolicy], "compact"),
 		retentionMs: limit(retentionMs), retentionBytes: limit(retentionBytes),
+		syncs:    limit(flushMessages) == 1,
 		minLagMs: limit("min.compaction.lag.ms"), maxLagMs: limit("max.compaction.lag.ms"),
 	}
 	p.dirtyRatio, err = strconv.ParseFloat(values["min.cleanable.dirty.ratio"], 64)
 	return p, errors.Join(refusal(node, resp.Resources[0].ErrorCode), err)
+}
+
+func (r *drawnRun) awaitPolicy(topic string) (p policy) {
+	r.await(ErrUnavailable, "describing "+topic, promisedWait, func() (err error) {
+		p, err = r.policyOf(topic)
+		return err
+	})
+	return p
 }
 
 // storedSegment is a segment as the simulation reads it from a disk.
@@ -187,11 +196,7 @@ type owedWork struct {
 // the writers have ended.
 func (r *drawnRun) findOwedWork(isFull bool) (owed []owedWork) {
 	for _, t := range r.live {
-		var p policy
-		r.await(ErrUnavailable, "describing "+t.name, promisedWait, func() (err error) {
-			p, err = r.policyOf(t.name)
-			return err
-		})
+		p := r.awaitPolicy(t.name)
 		// Retention waits for deliveries, which wait like producers.
 		delivers := t.settings[deliverTo] != ""
 		if isFull && delivers {
