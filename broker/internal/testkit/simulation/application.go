@@ -61,6 +61,14 @@ func (r *run) addresses() (c apptest.Cluster) {
 	return c
 }
 
+// startWithApplication starts the first cluster of a world, and the application on it.
+func (w *world) startWithApplication(nodes int) *run {
+	r := w.startCluster(nodes)
+	w.check(w.app.Install(w.ctx, r.addresses()))
+	r.startApplication()
+	return r
+}
+
 // startApplication starts the application on this cluster, and checks it.
 func (r *run) startApplication() {
 	r.journal.printf("start the application on %v", r.nodeIDs())

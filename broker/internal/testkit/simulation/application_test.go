@@ -11,7 +11,6 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"gregor/broker/internal/testkit/memstore"
 	"gregor/internal/problem"
 	"gregor/internal/testkit/apptest"
 	"gregor/internal/testkit/seedtest"
@@ -21,9 +20,7 @@ import (
 func onOneBroker(happen func(*run)) func(Options) Result {
 	return func(o Options) Result {
 		o.Application = true
-		r := newWorld(o).startCluster(1)
-		r.check(r.app.Install(r.ctx, r.addresses()))
-		r.startApplication()
+		r := newWorld(o).startWithApplication(1)
 		happen(r)
 		return r.end()
 	}
@@ -67,7 +64,7 @@ func TestHealthTellsOfStuckWork(t *testing.T) {
 	}
 	loseStore := func(r *run) {
 		r.sleep(2 * time.Minute) // for records to leave the disk
-		r.store.SetFaults(func(memstore.Op, string) memstore.Fault { return memstore.Fail })
+		r.store.SetFaults(failAll)
 	}
 	tests := []struct {
 		name  string

@@ -231,7 +231,7 @@ func (h *history) checkReplica(log []byte) error {
 }
 
 // audit reads what is new in a partition, or all of it, and checks it. It returns how many records were lost.
-func (r *drawnRun) audit(h *history, whole bool, risks risk) (int, error) {
+func (r *run) audit(h *history, whole bool, risks risk) (int, error) {
 	got := reading{began: time.Now(), risks: risks, risksEnd: r.repairedAt, journal: r.journal}
 	leader, err := r.admin.findLeader(r.ctx, h.partition)
 	if err != nil {
@@ -278,7 +278,7 @@ func (r *reading) take(batches []byte) error {
 
 // readToEnd fetches from got.from to the high watermark. Like a consumer, it stops at a damaged batch and asks for it
 // again, from which the broker learns where to look.
-func (r *drawnRun) readToEnd(leader int32, p *partition, got *reading) error {
+func (r *run) readToEnd(leader int32, p *partition, got *reading) error {
 	refetches := 0
 	for got.end = got.from; ; {
 		req := kafkatest.FetchRequest(p.topic, p.index, got.end, 0)
@@ -309,7 +309,7 @@ func (r *drawnRun) readToEnd(leader int32, p *partition, got *reading) error {
 }
 
 // checkReplicas checks every disk that has a replica of a partition.
-func (r *drawnRun) checkReplicas(h *history) error {
+func (r *run) checkReplicas(h *history) error {
 	m, err := r.admin.metadata(r.ctx, r.admin.anyNode())
 	if err != nil {
 		return err

@@ -152,7 +152,7 @@ func (r *run) checkNoLeftovers() error {
 }
 
 // awaitStored waits until the replicas on the disks agree, and the disks hold no others.
-func (r *drawnRun) awaitStored(s scope) {
+func (r *run) awaitStored(s scope) {
 	r.awaitAgreement("making the replicas agree", recoveryTime, s)
 	r.await(ErrNotRepaired, "deleting old replicas", recoveryTime, r.checkNoLeftovers)
 }

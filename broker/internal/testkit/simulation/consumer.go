@@ -35,7 +35,7 @@ var (
 
 // consumer is a client of franz-go that reads a drawn topic from its start.
 type consumer struct {
-	run    *drawnRun
+	run    *run
 	topic  *drawnTopic
 	kind   workload
 	name   string // also of its group
@@ -62,7 +62,7 @@ func consumerKinds() []workload {
 	return []workload{rackReaders, slowReaders, classicGroup, consumerGroup, queue, transactionalWriters, delays}
 }
 
-func (r *drawnRun) newConsumer(t *drawnTopic, kind workload) *consumer {
+func (r *run) newConsumer(t *drawnTopic, kind workload) *consumer {
 	c := &consumer{
 		run: r, topic: t, kind: kind, random: r.fork(),
 		name:     fmt.Sprint(t.identity, ".", slices.Index(consumerKinds(), kind)),

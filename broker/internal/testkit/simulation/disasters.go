@@ -55,9 +55,7 @@ func RunRestores(o Options, sizes ...int) Result {
 	o.Application = true
 	w := newWorld(o)
 	faults := schedule(w.random, passingFaults(), 0)
-	r := w.startCluster(sizes[0])
-	w.check(w.app.Install(w.ctx, r.addresses()))
-	r.startApplication()
+	r := w.startWithApplication(sizes[0])
 	for i, size := range sizes[1:] {
 		r.survive(faults[i])
 		d := &disaster{run: r}
@@ -83,7 +81,7 @@ func (d *disaster) strike(name string) {
 	d.sleep(d.between(0, pick(d.random, []time.Duration{2 * maxStoreTime, backupInterval}))) // often within an upload
 	d.notePromise()
 	d.journal.printf("all disks are lost; everything up to %v ago must come back", time.Since(d.promised))
-	d.cutPower(d.nodes...)
+	d.loseDisks(d.nodes...)
 	d.app.Kill()
 }
 

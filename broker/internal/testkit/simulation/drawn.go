@@ -7,8 +7,6 @@ import (
 	"math/rand/v2"
 	"os"
 	"strings"
-	"sync"
-	"sync/atomic"
 	"time"
 
 	"gregor/internal/invariants"
@@ -23,67 +21,13 @@ const (
 	calmDelay = 15 * time.Second
 )
 
-// drawnRun is the life of a cluster whose seed has drawn its setup. The run's own goroutine owns the fields that are
-// not marked otherwise.
-type drawnRun struct {
-	*run
-	draw       *draw
-	watermarks *watermarks
-	created    int // counts the topics
-	deleted    []*drawnTopic
-	active     []activeFault
-	// unfinished completes the actions whose outcome a fault has left open.
-	unfinished []func()
-	// These are about the present round.
-	stepsInRound           int
-	disturbed, losesWrites bool
-	// destroyed says that a node has lost data, and outageBesideDestruction that another fault has followed.
-	destroyed, outageBesideDestruction bool
-	focus                              *history // may be nil
-	// disaster is what the disaster of the round can do to every partition, or 0.
-	disaster risk
-	// alone is the fault of a round in the standard setup.
-	alone Survived
-	// watchesOffline says that the operator holds unclean elections.
-	watchesOffline bool
-	badClock       *node // the only one whose clock is ever wrong, or nil
-	// repairedAt is when the cluster last became whole. No loss takes a record that is sent later.
-	repairedAt time.Time
-	// scrubbedAt is when all damage has been found.
-	scrubbedAt time.Time
-	// moved says that the operator has ever asked for a move.
-	moved bool
-	// lingersUntil is when the last effect of the faults that have ended is over.
-	lingersUntil time.Time
-	// expiredLocks has when health first gave each cause for queue_locks_expire, which names the group and a count.
-	expiredLocks map[string]time.Time
-
-	// These are for all goroutines.
-	symptoms []symptom
-	trimmed  sync.Map    // has the names of the topics that the operator has ever trimmed
-	filling  atomic.Bool // the writers fill the disks
-	checking atomic.Bool // the slow consumers must not pause
-	// consumersByID has each *consumer by its client id.
-	consumersByID sync.Map
-	// setAsideAt has when each node has last set records aside, and when each replica was set aside as a whole.
-	setAsideAt      sync.Map
-	loweredSegments sync.Map // has the names of the topics whose segment.bytes the operator has lowered
-	refusals        sync.Map // has the reasons for which a broker has kept refusing a client
-	lossReports     sync.Map // has the reports of lost records that have been judged
-	// haltedAt has when a full disk has last made a node ask for a restart, by its name.
-	haltedAt sync.Map
-
-	mu   sync.Mutex // held to change live, and by other goroutines to read it
-	live []*drawnTopic
-}
-
 // RunDrawn draws a setup, settings, workloads, faults and actions of an operator from the seed, and checks what that
 // draw promises. It must be called in a synctest bubble in which waiting for a mutex lets time pass, and not beside
 // other brokers, whose thresholds it would change.
-func RunDrawn(o Options) Result { return newDraw(o.Seed, o.Faults).run(o, (*drawnRun).playRounds) }
+func RunDrawn(o Options) Result { return newDraw(o.Seed, o.Faults).run(o, (*run).playRounds) }
 
 // run starts the cluster and the clients of a draw, lets something happen to them, and checks all that is left.
-func (d *draw) run(o Options, happen func(*drawnRun)) Result {
+func (d *draw) run(o Options, happen func(*run)) Result {
 	settings := maps.Clone(d.settings)
 	maps.Copy(settings, o.Settings)
 	o.Settings = settings
@@ -108,7 +52,7 @@ func (d *draw) run(o Options, happen func(*drawnRun)) Result {
 	return w.end()
 }
 
-func (r *drawnRun) playRounds() {
+func (r *run) playRounds() {
 	for i, round := range r.draw.rounds {
 		if r.ctx.Err() == nil {
 			r.journal.printf("round %d", i+1)
@@ -117,25 +61,16 @@ func (r *drawnRun) playRounds() {
 	}
 }
 
-// newDrawnRun returns a run that still lacks its cluster.
-func (w *world) newDrawnRun(d *draw) *drawnRun {
-	r := &drawnRun{draw: d, symptoms: symptoms(), watermarks: &watermarks{space: w.space, stop: 97}}
-	for key, value := range w.options.Settings {
-		r.watermarks.note(key, value)
-	}
-	return r
-}
-
-func (w *world) startDrawn(d *draw) *drawnRun {
+func (w *world) startDrawn(d *draw) *run {
 	w.racks, w.logDirs, w.hasStore = d.racks, d.logDirs, d.hasStore()
 	w.space.size.Store(d.diskSize)
 	w.network.SetBufferSize(d.socketBuffer)
-	r := w.newDrawnRun(d)
 	w.drawnReplicas = map[string]int{}
 	for _, t := range d.topics {
 		w.drawnReplicas[t.name] = t.replicas
 	}
-	r.run = w.startCluster(d.nodes)
+	r := w.startCluster(d.nodes)
+	r.draw = d
 	if !d.standard {
 		r.availability.begin(promisedWait, writeTimeout)
 	}
@@ -164,7 +99,7 @@ func (w *world) startDrawn(d *draw) *drawnRun {
 }
 
 // fillDisks waits until the writers have filled one disk to the level of the draw.
-func (r *drawnRun) fillDisks() {
+func (r *run) fillDisks() {
 	defer r.filling.Store(false)
 	for began := time.Now(); r.filling.Load() && time.Since(began) < fillTime && r.sleep(fillPause); {
 		for _, n := range r.nodes {
@@ -181,7 +116,7 @@ func (r *drawnRun) fillDisks() {
 }
 
 // play runs the steps of a round, lets its faults end, and checks the cluster.
-func (r *drawnRun) play(round round) {
+func (r *run) play(round round) {
 	r.requireResumedSyncs()
 	r.stepsInRound = 0
 	r.focus = nil
@@ -213,7 +148,7 @@ func (r *drawnRun) play(round round) {
 }
 
 // wait is pass, while the operator may watch for offline partitions.
-func (r *drawnRun) wait(d time.Duration) bool {
+func (r *run) wait(d time.Duration) bool {
 	const interval = 2 * time.Second
 	until := time.Now().Add(d)
 	for time.Until(until) > interval && r.watchesOffline && r.pass(interval) {
@@ -223,7 +158,7 @@ func (r *drawnRun) wait(d time.Duration) bool {
 }
 
 // disturb lifts the promises that hold only without faults, until the end of the round.
-func (r *drawnRun) disturb(losesWrites bool) {
+func (r *run) disturb(losesWrites bool) {
 	r.disturbed = true
 	r.losesWrites = r.losesWrites || losesWrites
 	r.availability.suspend()
@@ -236,13 +171,13 @@ func (r *drawnRun) disturb(losesWrites bool) {
 }
 
 // allowLoss notes that a topic may lose records in this round, or every topic for "".
-func (r *drawnRun) allowLoss(topic string) {
+func (r *run) allowLoss(topic string) {
 	r.incidents.add(&incident{causes: byLoss, topic: topic, ended: time.Now()})
 	r.mayGoBack.Store(true)
 	r.responses.Forget()
 }
 
-func (r *drawnRun) becomeCalm() {
+func (r *run) becomeCalm() {
 	r.disturbed, r.losesWrites = false, false
 	r.destroyed, r.outageBesideDestruction = false, false
 	r.disaster = 0
@@ -250,17 +185,20 @@ func (r *drawnRun) becomeCalm() {
 }
 
 // isCalm reports whether all faults and their effects are over.
-func (r *drawnRun) isCalm() bool { return r.incidents.present("")&byOutage == 0 }
+func (r *run) isCalm() bool { return r.incidents.present("")&byOutage == 0 }
 
 // rushWriters makes the writers write without a pause, and returns in the middle of that.
-func (r *drawnRun) rushWriters() {
+func (r *run) rushWriters() {
 	r.wakeClients()
 	r.sleep(r.between(0, rushTime))
 }
 
-func (r *drawnRun) wakeClients() {
+func (r *run) wakeClients() {
 	for _, h := range r.histories() {
-		wake(h.rush)
+		select {
+		case h.rush <- struct{}{}:
+		default:
+		}
 	}
 	if r.app != nil {
 		r.app.Rush()
@@ -272,7 +210,7 @@ func (r *drawnRun) wakeClients() {
 // failed its start or that asks for one, the use of a drained broker that is needed, another target for a move to a
 // lost node, and an unclean election for a partition whose last in-sync replica was destroyed while the others were
 // away.
-func (r *drawnRun) awaitRepair() {
+func (r *run) awaitRepair() {
 	began := time.Now()
 	var enlarged, asked time.Time
 	defer func() { r.repairedAt = time.Now() }()
@@ -307,7 +245,7 @@ func (r *drawnRun) awaitRepair() {
 }
 
 // isFull reports whether records take so much of a tight disk now that its broker may refuse more.
-func (r *drawnRun) isFull() bool {
+func (r *run) isFull() bool {
 	if !r.draw.isTight() {
 		return false
 	}
@@ -320,7 +258,7 @@ func (r *drawnRun) isFull() bool {
 }
 
 // checkRound requires that the cluster recovers from a round, with all records that it must keep.
-func (r *drawnRun) checkRound() {
+func (r *run) checkRound() {
 	r.awaitRepair()
 	r.responses.Rejoin()
 	if r.mayGoBack.Swap(false) {
@@ -351,7 +289,7 @@ func (r *drawnRun) checkRound() {
 
 // checkWork checks the application. Outside the standard setup, health is left to checkHealth, which knows what the
 // other topics give it to say.
-func (r *drawnRun) checkWork() {
+func (r *run) checkWork() {
 	if r.draw.standard {
 		r.checkApplicationIn(whatIsNew)
 	} else if r.ctx.Err() == nil {
@@ -360,7 +298,7 @@ func (r *drawnRun) checkWork() {
 }
 
 // awaitNewRecords waits until every partition has taken a write since a time, and every consumer has got one.
-func (r *drawnRun) awaitNewRecords(since time.Time) {
+func (r *run) awaitNewRecords(since time.Time) {
 	// New records may fill a disk again.
 	await := func(violation error, what string, try func() error) {
 		r.await(violation, what, catchUpTime, func() error {
@@ -384,7 +322,7 @@ func (r *drawnRun) awaitNewRecords(since time.Time) {
 }
 
 // checkWritten requires that a partition has taken a write since a time. The operator looks into a refused transaction.
-func (r *drawnRun) checkWritten(t *drawnTopic, h *history, since time.Time) error {
+func (r *run) checkWritten(t *drawnTopic, h *history, since time.Time) error {
 	sent, cause := h.waiting()
 	if cause == nil && !sent.Before(since) {
 		return nil
@@ -396,7 +334,7 @@ func (r *drawnRun) checkWritten(t *drawnTopic, h *history, since time.Time) erro
 }
 
 // auditTopic checks the records of a topic, and that a loss was reported.
-func (r *drawnRun) auditTopic(t *drawnTopic, whole bool) {
+func (r *run) auditTopic(t *drawnTopic, whole bool) {
 	hasLost := false
 	for _, h := range t.histories() {
 		h.closeTrims()
@@ -421,7 +359,7 @@ func (r *drawnRun) auditTopic(t *drawnTopic, whole bool) {
 }
 
 // awaitDelivered waits until the consumers of a topic have the records that were acknowledged before a time.
-func (r *drawnRun) awaitDelivered(t *drawnTopic, before time.Time) {
+func (r *run) awaitDelivered(t *drawnTopic, before time.Time) {
 	for _, c := range t.consumers {
 		for _, h := range t.histories() {
 			r.await(ErrSkipped, "catching up", catchUpTime, func() error {
@@ -436,7 +374,7 @@ func (r *drawnRun) awaitDelivered(t *drawnTopic, before time.Time) {
 }
 
 // checkAtTheEnd reads all records once more, from the leaders and from the disks, and asks for the health.
-func (r *drawnRun) checkAtTheEnd() {
+func (r *run) checkAtTheEnd() {
 	if r.ctx.Err() != nil {
 		return
 	}

@@ -53,7 +53,7 @@ func (t *drawnTopic) stopClients() {
 	}
 }
 
-func (r *drawnRun) histories() (all []*history) {
+func (r *run) histories() (all []*history) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	for _, t := range r.live {
@@ -63,7 +63,7 @@ func (r *drawnRun) histories() (all []*history) {
 }
 
 // createDrawn creates a topic on a whole cluster, and starts its clients.
-func (r *drawnRun) createDrawn(d topicDraw) {
+func (r *run) createDrawn(d topicDraw) {
 	var settings []string
 	for _, key := range slices.Sorted(maps.Keys(d.settings)) {
 		settings = append(settings, key, d.settings[key])
@@ -100,7 +100,7 @@ func (r *drawnRun) createDrawn(d topicDraw) {
 }
 
 // retire stops the clients of a topic that is about to be deleted.
-func (r *drawnRun) retire(t *drawnTopic) {
+func (r *run) retire(t *drawnTopic) {
 	t.stopClients()
 	r.mu.Lock()
 	r.live = slices.DeleteFunc(r.live, func(other *drawnTopic) bool { return other == t })
@@ -110,7 +110,7 @@ func (r *drawnRun) retire(t *drawnTopic) {
 }
 
 // startWriters starts writing to the partitions that have no writer.
-func (r *drawnRun) startWriters(t *drawnTopic) {
+func (r *run) startWriters(t *drawnTopic) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	var lanes []*lane
@@ -137,13 +137,13 @@ func (r *drawnRun) startWriters(t *drawnTopic) {
 }
 
 // configureQueue has a share group begin at the log start, and try a record as often as it can.
-func (r *drawnRun) configureQueue(group string) {
+func (r *run) configureQueue(group string) {
 	req := kafkatest.IncrementalAlterRequest(kmsg.ConfigResourceTypeGroupConfig, group,
 		kafkatest.Set("share.auto.offset.reset", "earliest"), kafkatest.Set("share.delivery.count.limit", "10"))
 	if r.draw.has(transactionalWriters) {
 		req.Resources[0].Configs = append(req.Resources[0].Configs, kafkatest.Set("share.isolation.level", "read_committed"))
 	}
-	administer(r.run, "configuring "+group, req, alterCode)
+	administer(r, "configuring "+group, req, alterCode)
 }
 
 func alterCode(resp *kmsg.IncrementalAlterConfigsResponse) int16 { return resp.Resources[0].ErrorCode }

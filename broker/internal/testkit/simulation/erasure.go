@@ -34,7 +34,7 @@ type erasedRecord struct {
 
 // awaitErased searches every disk and the store for the records of deleted topics and for trimmed ones. It needs a
 // whole cluster.
-func (r *drawnRun) awaitErased() {
+func (r *run) awaitErased() {
 	if r.draw.isTight() {
 		// The manual gives no time for erasing without room. With this much, a copy of all records fits.
 		r.journal.printf("enlarge the disks to %d MiB", r.space.size.Add(15*r.space.size.Load())>>20)
@@ -57,7 +57,7 @@ func (r *drawnRun) awaitErased() {
 }
 
 // erasedRecords returns the records that must be gone, by their names.
-func (r *drawnRun) erasedRecords() map[string]erasedRecord {
+func (r *run) erasedRecords() map[string]erasedRecord {
 	erased := map[string]erasedRecord{}
 	for _, t := range slices.Concat(r.live, r.deleted) {
 		deleted := !slices.Contains(r.live, t)
@@ -77,7 +77,7 @@ func (r *drawnRun) erasedRecords() map[string]erasedRecord {
 	return erased
 }
 
-func (r *drawnRun) searchDisks(erased map[string]erasedRecord) error {
+func (r *run) searchDisks(erased map[string]erasedRecord) error {
 	for _, n := range r.nodes {
 		for _, f := range r.files(n) {
 			for _, name := range namesIn(f.content) {
@@ -92,7 +92,7 @@ func (r *drawnRun) searchDisks(erased map[string]erasedRecord) error {
 
 // searchStore requires that the store has no record of a deleted topic, and no segment whose records are all trimmed.
 // A backup keeps them for longer than a run lasts.
-func (r *drawnRun) searchStore(erased map[string]erasedRecord) error {
+func (r *run) searchStore(erased map[string]erasedRecord) error {
 	if r.draw.backup {
 		return nil
 	}

@@ -17,7 +17,7 @@ const instant = time.Nanosecond
 type fault struct {
 	name string
 	// begin gets a node that runs, and returns what ends the fault.
-	begin func(r *drawnRun, victim *node) (end func())
+	begin func(r *run, victim *node) (end func())
 	// needs, if set, reports whether the fault is possible in a setup.
 	needs func(*draw) bool
 	// losesWrites means that a disk may lose what was not synced.
@@ -52,26 +52,26 @@ func allFaults() []fault {
 
 func processFaults() []fault {
 	return []fault{
-		{name: "restart", begin: (*drawnRun).beginRestart},
-		{name: "kill", begin: (*drawnRun).beginKill},
-		{name: "power-cut", begin: (*drawnRun).beginPowerCut, losesWrites: true, silent: true},
-		{name: "power-cut-in-job", begin: (*drawnRun).beginPowerCutInJob, losesWrites: true},
+		{name: "restart", begin: (*run).beginRestart},
+		{name: "kill", begin: (*run).beginKill},
+		{name: "power-cut", begin: (*run).beginPowerCut, losesWrites: true, silent: true},
+		{name: "power-cut-in-job", begin: (*run).beginPowerCutInJob, losesWrites: true},
 		{
-			name: "blackout", begin: (*drawnRun).beginBlackout,
+			name: "blackout", begin: (*run).beginBlackout,
 			needs: isCluster, losesWrites: true, total: true, lasts: instant,
 		},
-		{name: "restart-all", begin: (*drawnRun).beginRestartOfAll, needs: isCluster, total: true},
-		{name: "slow-stop", begin: (*drawnRun).beginSlowStop, keepsUp: true, causes: byStall},
+		{name: "restart-all", begin: (*run).beginRestartOfAll, needs: isCluster, total: true},
+		{name: "slow-stop", begin: (*run).beginSlowStop, keepsUp: true, causes: byStall},
 		{
-			name: "flapping", begin: (*drawnRun).beginFlapping, needs: isStandard,
+			name: "flapping", begin: (*run).beginFlapping, needs: isStandard,
 			losesWrites: true, repeated: true, lasts: 25 * time.Second,
 		},
 		{
-			name: "moving-leaders", begin: (*drawnRun).beginMovingLeaders,
+			name: "moving-leaders", begin: (*run).beginMovingLeaders,
 			needs: isStandard, repeated: true, lasts: instant,
 		},
-		{name: "topics-while-down", begin: (*drawnRun).beginTopicsWhileDown, needs: isStandard},
-		{name: "storm", begin: (*drawnRun).beginStorm, needs: isStandard, total: true, lasts: instant},
+		{name: "topics-while-down", begin: (*run).beginTopicsWhileDown, needs: isStandard},
+		{name: "storm", begin: (*run).beginStorm, needs: isStandard, total: true, lasts: instant},
 	}
 }
 
@@ -85,7 +85,7 @@ func diskFaults() []fault {
 			name: "hung-writes", begin: onBothDisks(func(d *disk) { d.hang(isChange) }, (*disk).hangRaft),
 			reported: true, causes: byStall,
 		},
-		{name: "hung-disks", begin: (*drawnRun).beginHungDisks, needs: isCluster, causes: byStall, lasts: time.Second},
+		{name: "hung-disks", begin: (*run).beginHungDisks, needs: isCluster, causes: byStall, lasts: time.Second},
 		{
 			name: "slow-disk", begin: slowing(onBothDisks((*disk).slowDown, (*disk).slowDownRaft)),
 			causes: byStall, lasts: instant,
@@ -93,7 +93,7 @@ func diskFaults() []fault {
 		{name: "degraded-disk", begin: slowing(onDisk((*disk).degrade)), causes: byStall, lasts: instant},
 		{name: "stalling-disk", begin: slowing(onDisk((*disk).stallNowAndThen)), causes: byStall, lasts: instant},
 		{
-			name: "full-disk", begin: (*drawnRun).beginFullDisk,
+			name: "full-disk", begin: (*run).beginFullDisk,
 			losesWrites: true, reported: true, causes: byFullDisk,
 		},
 		{
@@ -113,29 +113,29 @@ func networkFaults() []fault {
 	return []fault{
 		{name: "isolation", begin: cutting(clientHost), reported: true, silent: true},
 		{name: "cut-from-peers", begin: cutting(), needs: isCluster, reported: true},
-		{name: "broken-link", begin: (*drawnRun).beginBrokenLink, needs: isCluster, causes: byLink},
-		{name: "cut-link", begin: (*drawnRun).beginCutLink, needs: isCluster},
+		{name: "broken-link", begin: (*run).beginBrokenLink, needs: isCluster, causes: byLink},
+		{name: "cut-link", begin: (*run).beginCutLink, needs: isCluster},
 		{name: "one-way-cut", begin: breaking(simnet.Firewall), needs: isStandard, causes: byLink, repeated: true},
 		{name: "large-packets", begin: breaking(simnet.DropLarge), needs: isStandard, causes: byLink, repeated: true},
 		{name: "packet-loss", begin: breaking(simnet.Lossy), needs: isStandard, causes: byLink, repeated: true},
-		{name: "flapping-network", begin: (*drawnRun).beginFlappingNetwork, needs: isCluster, repeated: true},
-		{name: "dropped-responses", begin: (*drawnRun).beginDroppedResponses, needs: hasApplication},
-		{name: "kill-without-dns", begin: (*drawnRun).beginKillWithoutDNS, needs: isStandard, causes: byDNS},
-		{name: "silent-dns", begin: (*drawnRun).beginSilentDNS, needs: isCluster, causes: byDNS},
-		{name: "failing-store", begin: (*drawnRun).beginFailingStore, needs: (*draw).hasStore, causes: byStore},
+		{name: "flapping-network", begin: (*run).beginFlappingNetwork, needs: isCluster, repeated: true},
+		{name: "dropped-responses", begin: (*run).beginDroppedResponses, needs: hasApplication},
+		{name: "kill-without-dns", begin: (*run).beginKillWithoutDNS, needs: isStandard, causes: byDNS},
+		{name: "silent-dns", begin: (*run).beginSilentDNS, needs: isCluster, causes: byDNS},
+		{name: "failing-store", begin: (*run).beginFailingStore, needs: (*draw).hasStore, causes: byStore},
 	}
 }
 
 func machineFaults() []fault {
 	return []fault{
-		{name: "pause", begin: (*drawnRun).beginPause, causes: byStall, silent: true},
-		{name: "starved", begin: (*drawnRun).beginStarving, keepsUp: true, causes: byStall},
-		{name: "quotas", begin: (*drawnRun).beginQuotas, total: true},
-		{name: wrongClock, begin: (*drawnRun).beginWrongClock, needs: isCluster, causes: byClock},
-		{name: "slow-raft-disk", begin: (*drawnRun).beginSlowRaftDisk, needs: isCluster, causes: byStall},
+		{name: "pause", begin: (*run).beginPause, causes: byStall, silent: true},
+		{name: "starved", begin: (*run).beginStarving, keepsUp: true, causes: byStall},
+		{name: "quotas", begin: (*run).beginQuotas, total: true},
+		{name: wrongClock, begin: (*run).beginWrongClock, needs: isCluster, causes: byClock},
+		{name: "slow-raft-disk", begin: (*run).beginSlowRaftDisk, needs: isCluster, causes: byStall},
 		{name: "full-raft-disk", begin: onDisk((*disk).fillRaft), needs: isCluster, causes: byFullDisk},
 		{
-			name: "failed-raft-writes", begin: (*drawnRun).beginFailedRaftWrites,
+			name: "failed-raft-writes", begin: (*run).beginFailedRaftWrites,
 			needs: isCluster, losesWrites: true, causes: byDiskError,
 		},
 	}
@@ -144,27 +144,27 @@ func machineFaults() []fault {
 func damagingFaults() []fault {
 	return []fault{
 		{
-			name: "flipped-bit", begin: (*drawnRun).beginFlippedBit,
+			name: "flipped-bit", begin: (*run).beginFlippedBit,
 			needs: isCluster, destroys: true, causes: byDamage, lasts: instant,
 		},
 		{
-			name: "damaged-file", begin: (*drawnRun).beginDamagedFile,
+			name: "damaged-file", begin: (*run).beginDamagedFile,
 			needs: isCluster, destroys: true, causes: byDamage, lasts: 2 * time.Second,
 		},
 		{
-			name: "removed-file", begin: (*drawnRun).beginRemovedFile,
+			name: "removed-file", begin: (*run).beginRemovedFile,
 			needs: isCluster, destroys: true, causes: byDamage, lasts: instant,
 		},
 		{
-			name: "removed-directory", begin: (*drawnRun).beginRemovedDirectory,
+			name: "removed-directory", begin: (*run).beginRemovedDirectory,
 			needs: isCluster, destroys: true, causes: byDamage,
 		},
 		{
-			name: "new-disk", begin: (*drawnRun).beginNewDisk,
+			name: "new-disk", begin: (*run).beginNewDisk,
 			needs: isCluster, destroys: true, causes: byDamage, silent: true,
 		},
-		{name: lostNode, begin: (*drawnRun).beginLostNode, needs: isCluster, destroys: true, silent: true},
-		{name: "new-node", begin: (*drawnRun).beginNewNode, needs: isCluster, lasts: instant},
+		{name: lostNode, begin: (*run).beginLostNode, needs: isCluster, destroys: true, silent: true},
+		{name: "new-node", begin: (*run).beginNewNode, needs: isCluster, lasts: instant},
 	}
 }
 
@@ -187,7 +187,7 @@ type activeFault struct {
 }
 
 // beginFault injects the fault of a step.
-func (r *drawnRun) beginFault(s step) {
+func (r *run) beginFault(s step) {
 	f := faultNamed(s.fault)
 	victim := r.chooseVictim()
 	if victim == nil || (f.destroys && !r.mayDestroy(victim)) {
@@ -217,7 +217,7 @@ func (r *drawnRun) beginFault(s step) {
 
 // chooseVictim returns a running node, or nil. In a round with a focus, it is a replica of that partition which has
 // no fault yet, if there is one. Otherwise half of the faults go to the leader of a partition.
-func (r *drawnRun) chooseVictim() *node {
+func (r *run) chooseVictim() *node {
 	if r.draw.standard {
 		return r.runningNode() // the leaders depend on the order of goroutines
 	}
@@ -241,7 +241,7 @@ func (r *drawnRun) chooseVictim() *node {
 }
 
 // pass lets time pass, and ends the faults that are due. It reports whether the run goes on.
-func (r *drawnRun) pass(d time.Duration) bool {
+func (r *run) pass(d time.Duration) bool {
 	until := time.Now().Add(d)
 	for len(r.active) > 0 && !r.active[0].ends.After(until) && r.sleep(time.Until(r.active[0].ends)) {
 		f := r.active[0]
@@ -251,7 +251,7 @@ func (r *drawnRun) pass(d time.Duration) bool {
 	return r.sleep(time.Until(until))
 }
 
-func (r *drawnRun) endFault(f activeFault) {
+func (r *run) endFault(f activeFault) {
 	if r.isAlone() {
 		r.rushWriters()
 	}
@@ -262,7 +262,7 @@ func (r *drawnRun) endFault(f activeFault) {
 
 // checkReported requires a problem from a node whose disk or connections have failed for long, if nothing else has
 // happened in the round.
-func (r *drawnRun) checkReported(f activeFault) {
+func (r *run) checkReported(f activeFault) {
 	lasted := time.Since(f.began)
 	mustReport := f.reported && r.stepsInRound == 1 && r.replicates(f.victim) && lasted > r.reportTime(f.fault)
 	if mustReport && f.victim.process != nil && len(f.victim.process.checks.Problems()) == 0 {
@@ -272,7 +272,7 @@ func (r *drawnRun) checkReported(f activeFault) {
 
 // reportTime returns how long a fault may go unreported. With drawn settings, the next write may be the first to meet
 // it, and no write needs a sync.
-func (r *drawnRun) reportTime(f fault) time.Duration {
+func (r *run) reportTime(f fault) time.Duration {
 	switch {
 	case r.draw.standard:
 		return maxWait
@@ -283,7 +283,7 @@ func (r *drawnRun) reportTime(f fault) time.Duration {
 }
 
 // replicates reports whether a node has one of several replicas of a partition with a writer.
-func (r *drawnRun) replicates(n *node) bool {
+func (r *run) replicates(n *node) bool {
 	return slices.ContainsFunc(r.histories(), func(h *history) bool {
 		replicas := describe(r.layout, h.partition).Replicas
 		return len(replicas) > 1 && slices.Contains(replicas, n.id)
@@ -291,7 +291,7 @@ func (r *drawnRun) replicates(n *node) bool {
 }
 
 // runningNode returns any node that has a process, or nil.
-func (r *drawnRun) runningNode() *node {
+func (r *run) runningNode() *node {
 	running := slices.DeleteFunc(slices.Clone(r.nodes), func(n *node) bool { return n.process == nil })
 	if len(running) == 0 {
 		return nil
@@ -300,7 +300,7 @@ func (r *drawnRun) runningNode() *node {
 }
 
 // someLeader returns a running node that is said to lead a drawn partition, or nil.
-func (r *drawnRun) someLeader() *node {
+func (r *run) someLeader() *node {
 	histories := r.histories()
 	m, err := r.look()
 	if err != nil || len(histories) == 0 {
@@ -314,7 +314,7 @@ func (r *drawnRun) someLeader() *node {
 }
 
 // starting returns what starts those of some nodes that are down.
-func (r *drawnRun) starting(nodes ...*node) func() {
+func (r *run) starting(nodes ...*node) func() {
 	return func() {
 		for _, n := range nodes {
 			if n.process == nil && !n.lost {
@@ -325,7 +325,7 @@ func (r *drawnRun) starting(nodes ...*node) func() {
 }
 
 // startingInTurn is starting in a random order, with up to three seconds between the nodes.
-func (r *drawnRun) startingInTurn(nodes []*node) func() {
+func (r *run) startingInTurn(nodes []*node) func() {
 	random := r.fork()
 	return func() {
 		for _, i := range random.Perm(len(nodes)) {
@@ -335,13 +335,13 @@ func (r *drawnRun) startingInTurn(nodes []*node) func() {
 	}
 }
 
-func (r *drawnRun) beginRestart(n *node) func() {
+func (r *run) beginRestart(n *node) func() {
 	r.stopOrKill(n)
 	return r.starting(n)
 }
 
 // stopOrKill stops a node as a service manager does.
-func (r *drawnRun) stopOrKill(n *node) {
+func (r *run) stopOrKill(n *node) {
 	defer r.kill(n)
 	if !n.process.serving.Load() {
 		return
@@ -354,7 +354,7 @@ func (r *drawnRun) stopOrKill(n *node) {
 }
 
 // beginRestartOfAll stops all nodes at once, or one after the other, before it starts the first again.
-func (r *drawnRun) beginRestartOfAll(*node) func() {
+func (r *run) beginRestartOfAll(*node) func() {
 	running := slices.DeleteFunc(slices.Clone(r.nodes), func(n *node) bool { return n.process == nil })
 	if r.random.IntN(2) == 0 {
 		for _, n := range running {
@@ -368,7 +368,7 @@ func (r *drawnRun) beginRestartOfAll(*node) func() {
 }
 
 // beginSlowStop asks a node that lacks CPU to stop, and lets the round go on meanwhile.
-func (r *drawnRun) beginSlowStop(n *node) func() {
+func (r *run) beginSlowStop(n *node) func() {
 	r.beginStarving(n)
 	if r.random.IntN(2) == 0 {
 		n.disk.degrade()
@@ -383,22 +383,22 @@ func (r *drawnRun) beginSlowStop(n *node) func() {
 	}
 }
 
-func (r *drawnRun) beginKill(n *node) func() {
+func (r *run) beginKill(n *node) func() {
 	r.kill(n)
 	return r.starting(n)
 }
 
-func (r *drawnRun) beginPowerCut(n *node) func() {
+func (r *run) beginPowerCut(n *node) func() {
 	r.cutPower(n)
 	return r.starting(n)
 }
 
-func (r *drawnRun) beginBlackout(*node) func() {
+func (r *run) beginBlackout(*node) func() {
 	r.cutPower(r.nodes...)
 	return r.startingInTurn(r.nodes)
 }
 
-func (r *drawnRun) beginPowerCutInJob(n *node) func() {
+func (r *run) beginPowerCutInJob(n *node) func() {
 	d, host := n.disk, n.process.host
 	d.fuse.arm(1+r.random.IntN(oneOf(r.random, 5, 20, 80)), r.fork(), func(op faultfs.Op) {
 		r.journal.printf("the power of %s is cut before %s", n.name(), op)
@@ -413,7 +413,7 @@ func (r *drawnRun) beginPowerCutInJob(n *node) func() {
 }
 
 // beginFullDisk may end with a stop of the node, during which the operator makes room.
-func (r *drawnRun) beginFullDisk(n *node) func() {
+func (r *run) beginFullDisk(n *node) func() {
 	d, stops := n.disk, r.random.IntN(3) == 0 && !r.draw.standard
 	repair := onBothDisks((*disk).fill, (*disk).fillRaft)(r, n)
 	return func() {
@@ -426,8 +426,8 @@ func (r *drawnRun) beginFullDisk(n *node) func() {
 	}
 }
 
-func onDisk(inject func(*disk)) func(*drawnRun, *node) func() {
-	return func(_ *drawnRun, n *node) func() {
+func onDisk(inject func(*disk)) func(*run, *node) func() {
+	return func(_ *run, n *node) func() {
 		inject(n.disk)
 		return n.disk.repair
 	}
@@ -435,8 +435,8 @@ func onDisk(inject func(*disk)) func(*drawnRun, *node) func() {
 
 // failing returns a fault of one, a few or all calls of a kind. Afterwards the machine is restarted, as the manual
 // asks.
-func failing(kind faultfs.Kind, short int) func(*drawnRun, *node) func() {
-	return func(r *drawnRun, n *node) func() {
+func failing(kind faultfs.Kind, short int) func(*run, *node) func() {
+	return func(r *run, n *node) func() {
 		d := n.disk
 		// Consumers may be served what is not synced, and can get invalid bytes if that leaves the cache.
 		evict := r.random.IntN(2) == 0 && !r.mayGoBack.Load()
@@ -445,7 +445,7 @@ func failing(kind faultfs.Kind, short int) func(*drawnRun, *node) func() {
 	}
 }
 
-func (r *drawnRun) restartingIfBroken(n *node) func() {
+func (r *run) restartingIfBroken(n *node) func() {
 	d := n.disk
 	return func() {
 		d.repair()
@@ -458,8 +458,8 @@ func (r *drawnRun) restartingIfBroken(n *node) func() {
 }
 
 // cutting returns a fault that separates a node from all other nodes, and from further hosts.
-func cutting(hosts ...string) func(*drawnRun, *node) func() {
-	return func(r *drawnRun, n *node) func() {
+func cutting(hosts ...string) func(*run, *node) func() {
+	return func(r *run, n *node) func() {
 		others := slices.Concat(names(r.nodes), hosts)
 		r.responses.Separate(n.id)
 		// The end of one cut repairs a link of the other, so any node can be left with a broken one.
@@ -471,7 +471,7 @@ func cutting(hosts ...string) func(*drawnRun, *node) func() {
 	}
 }
 
-func (r *drawnRun) beginBrokenLink(n *node) func() {
+func (r *run) beginBrokenLink(n *node) func() {
 	other := pick(r.random, r.others(n))
 	defect := oneOf(r.random, simnet.DropAll, simnet.DropLarge, simnet.Firewall, simnet.Lossy)
 	r.journal.printf("the link from %s to %s gets the fault %d of simnet", n.name(), other.name(), defect)
@@ -480,12 +480,12 @@ func (r *drawnRun) beginBrokenLink(n *node) func() {
 	return func() { r.network.Repair(n.name(), other.name()) }
 }
 
-func (r *drawnRun) beginSilentDNS(*node) func() {
+func (r *run) beginSilentDNS(*node) func() {
 	r.network.SilenceDNS(true)
 	return func() { r.network.SilenceDNS(false) }
 }
 
-func (r *drawnRun) beginFailingStore(*node) func() {
+func (r *run) beginFailingStore(*node) func() {
 	r.store.SetFaults(memstore.Random(r.random.Uint64(), 0.5))
 	return func() {
 		r.store.SetFaults(nil)

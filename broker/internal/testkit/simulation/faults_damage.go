@@ -20,7 +20,7 @@ const (
 
 // mayDestroy reports whether the data of a node is not the only copy of anything. No more is promised than that one
 // such fault is survived, so the next waits until scrubbing has found what the last has left.
-func (r *drawnRun) mayDestroy(n *node) bool {
+func (r *run) mayDestroy(n *node) bool {
 	if r.isAlone() {
 		return true // the last round has waited for the scrubbing
 	}
@@ -39,9 +39,9 @@ func (r *drawnRun) mayDestroy(n *node) bool {
 	})
 }
 
-func (r *drawnRun) expectScrubbing() { r.scrubbedAt = time.Now().Add(2 * scrubInterval) }
+func (r *run) expectScrubbing() { r.scrubbedAt = time.Now().Add(2 * scrubInterval) }
 
-func (r *drawnRun) beginFlippedBit(n *node) func() {
+func (r *run) beginFlippedBit(n *node) func() {
 	r.expectScrubbing()
 	segments := slices.DeleteFunc(r.files(n), func(f storedFile) bool { return f.kind() != ".log" || len(f.content) == 0 })
 	if len(segments) > 0 {
@@ -50,14 +50,14 @@ func (r *drawnRun) beginFlippedBit(n *node) func() {
 	return func() {}
 }
 
-func (r *drawnRun) beginDamagedFile(n *node) func() {
+func (r *run) beginDamagedFile(n *node) func() {
 	r.expectScrubbing()
 	r.stopAndDamage(n, oneOf(r.random, func() { r.stopOrKill(n) }, func() { r.kill(n) }))
 	return r.starting(n)
 }
 
 // beginRemovedFile ends with a restart, which the node may ask for, and without which it misses only some files.
-func (r *drawnRun) beginRemovedFile(n *node) func() {
+func (r *run) beginRemovedFile(n *node) func() {
 	r.expectScrubbing()
 	r.removeAnyFile(n)
 	if r.isAlone() && r.sleep(noticeTime) && !n.asksForRestart() {
@@ -71,7 +71,7 @@ func (r *drawnRun) beginRemovedFile(n *node) func() {
 }
 
 // beginRemovedDirectory removes the whole data directory under a running node.
-func (r *drawnRun) beginRemovedDirectory(n *node) func() {
+func (r *run) beginRemovedDirectory(n *node) func() {
 	for _, dir := range n.logDirs {
 		r.check(errors.Join(n.disk.stored.RemoveAll(dir), os.RemoveAll(dir)))
 	}
@@ -85,13 +85,12 @@ func (r *drawnRun) beginRemovedDirectory(n *node) func() {
 	}
 }
 
-func (r *drawnRun) beginNewDisk(n *node) func() {
-	r.cutPower(n)
-	r.emptyDisk(n)
+func (r *run) beginNewDisk(n *node) func() {
+	r.loseDisks(n)
 	return r.starting(n)
 }
 
-func (r *drawnRun) beginNewNode(beside *node) func() {
+func (r *run) beginNewNode(beside *node) func() {
 	if len(r.nodes) < maxNodes {
 		r.addNodeBeside(beside)
 	}
@@ -99,7 +98,7 @@ func (r *drawnRun) beginNewNode(beside *node) func() {
 }
 
 // addNodeBeside starts a new node in the rack of another.
-func (r *drawnRun) addNodeBeside(n *node) {
+func (r *run) addNodeBeside(n *node) {
 	if r.racks != "" {
 		r.racks += string(r.racks[n.id])
 	}
@@ -109,7 +108,7 @@ func (r *drawnRun) addNodeBeside(n *node) {
 }
 
 // beginLostNode ends a node for good. The operator adds another, and removes the lost one once the cluster is whole.
-func (r *drawnRun) beginLostNode(n *node) func() {
+func (r *run) beginLostNode(n *node) func() {
 	r.cutPower(n)
 	n.lost = true
 	return func() {
@@ -140,7 +139,7 @@ func (r *run) unregister(n *node) {
 }
 
 // lowerMinISR lets a damaged replica leave the ISR to be rebuilt, as its broker asks. Any goroutine may call it.
-func (r *drawnRun) lowerMinISR(topic string) {
+func (r *run) lowerMinISR(topic string) {
 	s := r.client.newSession(0)
 	defer s.close()
 	r.journal.printf("set min.insync.replicas=1 on %s", topic)

@@ -19,11 +19,11 @@ const (
 func disastrousFaults() []fault {
 	return []fault{
 		{
-			name: lostMajority, begin: (*drawnRun).beginLostMajority, needs: canRecover,
+			name: lostMajority, begin: (*run).beginLostMajority, needs: canRecover,
 			disaster: true, destroys: true, causes: byDamage | byDisaster,
 		},
 		{
-			name: lostDisks, begin: (*drawnRun).beginLostDisks, needs: canRestore,
+			name: lostDisks, begin: (*run).beginLostDisks, needs: canRestore,
 			disaster: true, causes: byDisaster,
 		},
 	}
@@ -66,7 +66,7 @@ func (d *draw) drawDisaster(random *rand.Rand, pinned []string) {
 
 // beginLostMajority takes the disks of two nodes out of three. The third is in every ISR, so its recovery leaves gaps
 // in the logs, but must lose no record.
-func (r *drawnRun) beginLostMajority(n *node) func() {
+func (r *run) beginLostMajority(n *node) func() {
 	if len(r.nodes) != replicationFactor {
 		return func() {}
 	}
@@ -74,10 +74,9 @@ func (r *drawnRun) beginLostMajority(n *node) func() {
 	lost := r.others(survivor)
 	r.disaster = ofUnknownEnd
 	r.allowLoss("")
-	r.cutPower(lost...)
+	r.loseDisks(lost...)
 	for _, n := range lost {
 		r.incidents.add(&incident{causes: byDamage, node: n.name(), ended: time.Now()})
-		r.emptyDisk(n)
 	}
 	return func() {
 		r.journal.printf("recover the quorum on %s", survivor.name())
@@ -96,7 +95,7 @@ func (r *drawnRun) beginLostMajority(n *node) func() {
 }
 
 // beginLostDisks takes the disks of all nodes. The restore may lose only what came after the last moment of the backup.
-func (r *drawnRun) beginLostDisks(*node) func() {
+func (r *run) beginLostDisks(*node) func() {
 	r.awaitBackup()
 	r.sleep(r.between(0, 2*backupInterval))
 	r.rushWriters()
@@ -106,10 +105,7 @@ func (r *drawnRun) beginLostDisks(*node) func() {
 	for _, h := range r.histories() {
 		h.noteBackup(promised)
 	}
-	r.cutPower(r.nodes...)
-	for _, n := range r.nodes {
-		r.emptyDisk(n)
-	}
+	r.loseDisks(r.nodes...)
 	return func() {
 		r.journal.printf("restore the backup")
 		r.restore(time.Time{})

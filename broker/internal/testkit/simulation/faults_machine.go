@@ -47,7 +47,7 @@ func (g *gate) pass() {
 
 // beginPause stops a process as SIGSTOP does. Its machine still accepts connections and data. Go cannot stop a
 // goroutine from outside, so each stops when it next uses the disk, the network or the wall clock.
-func (r *drawnRun) beginPause(n *node) func() {
+func (r *run) beginPause(n *node) func() {
 	d := n.disk
 	r.responses.Separate(n.id)
 	d.onRepair(d.paused.shut())
@@ -55,7 +55,7 @@ func (r *drawnRun) beginPause(n *node) func() {
 }
 
 // beginStarving lets a process run only for a small part of the time, as a limit on its CPU does.
-func (r *drawnRun) beginStarving(n *node) func() {
+func (r *run) beginStarving(n *node) func() {
 	d, period := n.disk, oneOf[time.Duration](r.random, 100, 100, 250, 500)*time.Millisecond
 	r.journal.printf("%s runs for %v in every %v", n.name(), timeSlice, period)
 	d.paused.period.Store(int64(period))
@@ -64,7 +64,7 @@ func (r *drawnRun) beginStarving(n *node) func() {
 }
 
 // beginWrongClock sets a clock ahead or back. A cluster outvotes only one, so all such faults of a run go to one node.
-func (r *drawnRun) beginWrongClock(n *node) func() {
+func (r *run) beginWrongClock(n *node) func() {
 	if !slices.Contains(r.nodes, r.badClock) {
 		r.badClock = n
 	}
@@ -119,11 +119,11 @@ func (d *disk) fillRaft() {
 	d.setUntilRepair(&d.raft.full)
 }
 
-func (r *drawnRun) beginSlowRaftDisk(n *node) func() {
+func (r *run) beginSlowRaftDisk(n *node) func() {
 	return onDisk(oneOf(r.random, (*disk).hangRaft, (*disk).slowDownRaft))(r, n)
 }
 
-func (r *drawnRun) beginFailedRaftWrites(n *node) func() {
+func (r *run) beginFailedRaftWrites(n *node) func() {
 	d := n.disk
 	d.raft.failures.Store(oneOf[int64](r.random, 1, 1<<30))
 	d.onRepair(func() { d.raft.failures.Store(0) })
@@ -131,8 +131,8 @@ func (r *drawnRun) beginFailedRaftWrites(n *node) func() {
 }
 
 // onBothDisks is onDisk for a fault that reaches raft's files too, unless the draw gives them a disk of their own.
-func onBothDisks(ofLogs, ofRaft func(*disk)) func(*drawnRun, *node) func() {
-	return func(r *drawnRun, n *node) func() {
+func onBothDisks(ofLogs, ofRaft func(*disk)) func(*run, *node) func() {
+	return func(r *run, n *node) func() {
 		if !r.draw.ownRaftDisk {
 			ofRaft(n.disk)
 		}

@@ -9,7 +9,7 @@ import (
 )
 
 // beginCutLink separates two nodes that both reach all others.
-func (r *drawnRun) beginCutLink(n *node) func() {
+func (r *run) beginCutLink(n *node) func() {
 	other, began := pick(r.random, r.others(n)), time.Now()
 	r.journal.printf("cut %s from %s", n.name(), other.name())
 	r.responses.Separate(n.id, other.id)
@@ -23,7 +23,7 @@ func (r *drawnRun) beginCutLink(n *node) func() {
 }
 
 // checkOneEndLeads requires that all leaders reach each other despite a cut link, as transactions need it.
-func (r *drawnRun) checkOneEndLeads(a, b *node) {
+func (r *run) checkOneEndLeads(a, b *node) {
 	witness := r.nodes[slices.IndexFunc(r.nodes, func(n *node) bool { return n != a && n != b })]
 	m, err := r.admin.metadata(r.ctx, witness.id)
 	if !r.check(err) {
@@ -38,8 +38,8 @@ func (r *drawnRun) checkOneEndLeads(a, b *node) {
 }
 
 // breaking returns a fault of one direction between a node and all others, or some of them.
-func breaking(defect simnet.Fault) func(*drawnRun, *node) func() {
-	return func(r *drawnRun, n *node) func() {
+func breaking(defect simnet.Fault) func(*run, *node) func() {
+	return func(r *run, n *node) func() {
 		outgoing, others := r.random.IntN(2) == 0, r.others(n)
 		if r.random.IntN(3) == 0 {
 			others = someOf(r.random, 1, len(others), others)
@@ -57,7 +57,7 @@ func breaking(defect simnet.Fault) func(*drawnRun, *node) func() {
 	}
 }
 
-func (r *drawnRun) beginFlappingNetwork(n *node) func() {
+func (r *run) beginFlappingNetwork(n *node) func() {
 	period, others, random := oneOf(r.random, 2*time.Second, 6*time.Second), names(r.others(n)), r.fork()
 	return r.keepDoing(func(lasts context.Context) {
 		r.journal.printf("%s loses its network", n.name())
@@ -71,7 +71,7 @@ func (r *drawnRun) beginFlappingNetwork(n *node) func() {
 }
 
 // beginDroppedResponses breaks the connections of the application after the brokers have acted on its requests.
-func (r *drawnRun) beginDroppedResponses(*node) func() {
+func (r *run) beginDroppedResponses(*node) func() {
 	if r.app == nil {
 		return func() {}
 	}
@@ -80,7 +80,7 @@ func (r *drawnRun) beginDroppedResponses(*node) func() {
 }
 
 // beginKillWithoutDNS kills a node when no name has been resolved for a while.
-func (r *drawnRun) beginKillWithoutDNS(n *node) func() {
+func (r *run) beginKillWithoutDNS(n *node) func() {
 	endSilence := r.beginSilentDNS(n)
 	r.pass(r.between(maxWait, maxHold))
 	r.rushWriters()

@@ -7,7 +7,7 @@ import (
 )
 
 // keepDoing calls do again and again in another goroutine, until the returned function ends its context.
-func (r *drawnRun) keepDoing(do func(lasts context.Context)) (end func()) {
+func (r *run) keepDoing(do func(lasts context.Context)) (end func()) {
 	lasts, cancel := context.WithCancel(r.ctx)
 	var running sync.WaitGroup
 	running.Go(func() {
@@ -23,7 +23,7 @@ func (r *drawnRun) keepDoing(do func(lasts context.Context)) (end func()) {
 
 // beginFlapping ends and starts a node again and again, so that each fault meets clients that are recovering from the
 // last. Until its end, nothing else may touch the node.
-func (r *drawnRun) beginFlapping(n *node) func() {
+func (r *run) beginFlapping(n *node) func() {
 	alone, random := r.isAlone(), r.fork()
 	crash, down, up := oneOf(random, r.kill, r.cutPower), 4*time.Second, 8*time.Second
 	endDropping := func() {}
@@ -51,7 +51,7 @@ func (r *drawnRun) beginFlapping(n *node) func() {
 
 // beginMovingLeaders gives the partitions of the readers another leader every second, while a node is killed now and
 // then.
-func (r *drawnRun) beginMovingLeaders(n *node) func() {
+func (r *run) beginMovingLeaders(n *node) func() {
 	for i := 0; i < 20 && r.pass(r.between(0, 2*time.Second)); i++ {
 		switch {
 		case r.random.IntN(4) > 0:
@@ -68,7 +68,7 @@ func (r *drawnRun) beginMovingLeaders(n *node) func() {
 }
 
 // beginTopicsWhileDown replaces a topic by another of the same name, of which the node must not serve the old records.
-func (r *drawnRun) beginTopicsWhileDown(n *node) func() {
+func (r *run) beginTopicsWhileDown(n *node) func() {
 	r.kill(n)
 	r.sleep(r.between(0, 5*time.Second))
 	old := pick(r.random, r.live)
@@ -78,14 +78,14 @@ func (r *drawnRun) beginTopicsWhileDown(n *node) func() {
 	return r.starting(n)
 }
 
-func (r *drawnRun) beginStorm(*node) func() {
+func (r *run) beginStorm(*node) func() {
 	r.overlapFaults(12)
 	return func() {}
 }
 
 // overlapFaults lets crashes, cuts and hanging disks overlap on any number of nodes. Some have not ended when it
 // returns.
-func (r *drawnRun) overlapFaults(count int) {
+func (r *run) overlapFaults(count int) {
 	for range count {
 		r.stepsInRound++
 		name := oneOf(r.random, "kill", "power-cut", "hung-syncs", "one-way-cut", "cut-link", "cut-link")

@@ -89,7 +89,7 @@ func pickFile(random *rand.Rand, files []storedFile) storedFile {
 	return candidates[random.IntN(len(candidates))]
 }
 
-func (r *drawnRun) stopAndDamage(n *node, stop func()) {
+func (r *run) stopAndDamage(n *node, stop func()) {
 	earlier := map[string][]byte{}
 	for _, f := range r.files(n) {
 		earlier[f.path] = f.content

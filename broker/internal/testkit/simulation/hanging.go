@@ -19,7 +19,7 @@ var ErrNeedlessHang = errors.New("a hanging transaction without a cause")
 
 // endHanging ends a transaction whose outcome a partition has lost, as docs/reference/groups.md tells the operator to.
 // It does nothing unless gregor explain txn asks for that.
-func (r *drawnRun) endHanging(t *drawnTopic, h *history) error {
+func (r *run) endHanging(t *drawnTopic, h *history) error {
 	var report protocol.TxnReport
 	if err := r.question(string(protocol.ExplainTxn), protocol.Subject{}, &report); err != nil {
 		return err
@@ -40,7 +40,7 @@ func (r *drawnRun) endHanging(t *drawnTopic, h *history) error {
 }
 
 // checkHanging fails the run unless a transaction has a cause to hang. It returns an error if it cannot tell yet.
-func (r *drawnRun) checkHanging(t *drawnTopic, h *history, txn protocol.Transaction) error {
+func (r *run) checkHanging(t *drawnTopic, h *history, txn protocol.Transaction) error {
 	reason, applies := lostMarker, r.mayHaveLostMarker(t, h)
 	if applies && !r.draw.has(firstTransactions) {
 		isStored, err := r.storesOutcome(txn.ProducerID, txn.ProducerEpoch)
@@ -57,13 +57,13 @@ func (r *drawnRun) checkHanging(t *drawnTopic, h *history, txn protocol.Transact
 
 // mayHaveLostMarker reports whether a partition may have lost its end in this round. The round before counts too,
 // because a transaction can stay open during its checks.
-func (r *drawnRun) mayHaveLostMarker(t *drawnTopic, h *history) bool {
+func (r *run) mayHaveLostMarker(t *drawnTopic, h *history) bool {
 	return r.causesOfLoss(t, h)|h.setbacksSoFar().inRound != 0
 }
 
 // storesOutcome reports whether __transaction_state still has the outcome of a transaction of version 2.
 // Compaction keeps only the latest state of a producer.
-func (r *drawnRun) storesOutcome(producerID int64, epoch int16) (bool, error) {
+func (r *run) storesOutcome(producerID int64, epoch int16) (bool, error) {
 	m, err := r.admin.metadata(r.ctx, r.admin.anyNode())
 	if err != nil {
 		return false, err
@@ -117,7 +117,7 @@ func hasOutcome(states []byte, producerID int64, epoch int16) (bool, error) {
 }
 
 // writeMarker does what gregor cluster txn commit or abort does, with the outcome that the writer knows.
-func (r *drawnRun) writeMarker(h *history, held protocol.HeldPartition, producerID int64) error {
+func (r *run) writeMarker(h *history, held protocol.HeldPartition, producerID int64) error {
 	open, err := r.describeProducer(held, producerID)
 	if err != nil {
 		return err
@@ -143,7 +143,7 @@ func (r *drawnRun) writeMarker(h *history, held protocol.HeldPartition, producer
 
 type activeProducer = kmsg.DescribeProducersResponseTopicPartitionActiveProducer
 
-func (r *drawnRun) describeProducer(held protocol.HeldPartition, id int64) (activeProducer, error) {
+func (r *run) describeProducer(held protocol.HeldPartition, id int64) (activeProducer, error) {
 	req := kmsg.NewPtrDescribeProducersRequest()
 	req.Topics = []kmsg.DescribeProducersRequestTopic{{Topic: held.Topic, Partitions: []int32{held.Partition}}}
 	resp, err := ask[*kmsg.DescribeProducersResponse](r.ctx, r.admin, held.Leader, operatorTimeout, req)

@@ -23,7 +23,7 @@ const locksQuietTime = 45 * time.Second
 const nearlyFullPercent = 85
 
 // question asks the next node what a command of gregor would.
-func (r *drawnRun) question(name string, subject, answer any) error {
+func (r *run) question(name string, subject, answer any) error {
 	body, err := json.Marshal(subject)
 	if err != nil {
 		return err
@@ -38,14 +38,14 @@ func (r *drawnRun) question(name string, subject, answer any) error {
 }
 
 // problems returns what health reports for the cluster.
-func (r *drawnRun) problems() (problem.List, error) {
+func (r *run) problems() (problem.List, error) {
 	var problems problem.List
 	err := r.question(string(protocol.ClusterProblems), problem.Scope{All: true}, &problems)
 	return problems, err
 }
 
 // reopenDrained lets automatic moves use the brokers that the operator has emptied, if health asks for that.
-func (r *drawnRun) reopenDrained() {
+func (r *run) reopenDrained() {
 	problems, _ := r.problems() // the caller tries again
 	var order protocol.MoveOrder
 	for _, p := range problems {
@@ -66,7 +66,7 @@ func (r *drawnRun) reopenDrained() {
 }
 
 // checkHealth requires that every problem of the cluster follows from the draw, or from what has happened in the run.
-func (r *drawnRun) checkHealth() error {
+func (r *run) checkHealth() error {
 	problems, err := r.problems()
 	if err != nil {
 		return err
@@ -83,7 +83,7 @@ func (r *drawnRun) checkHealth() error {
 }
 
 // explains reports whether a problem has a cause in this run.
-func (r *drawnRun) explains(p problem.Problem) bool {
+func (r *run) explains(p problem.Problem) bool {
 	hasCause := problemCauses()[p.Kind]
 	return p.Kind.Impact == problem.Note || r.journal.excuses(excuseOfProblem(p.Kind), hasCause != nil && hasCause(r, p))
 }
@@ -91,50 +91,50 @@ func (r *drawnRun) explains(p problem.Problem) bool {
 func excuseOfProblem(kind problem.Kind) excuse { return excuse("problem: " + kind.Name) }
 
 // problemCauses says for each kind of problem when a cluster that is whole may still have it.
-func problemCauses() map[problem.Kind]func(*drawnRun, problem.Problem) bool {
-	judgesTheSetup := func(*drawnRun, problem.Problem) bool { return true }
-	nodeHasHad := func(causes cause) func(*drawnRun, problem.Problem) bool {
-		return func(r *drawnRun, p problem.Problem) bool { return r.incidents.ever(causes, "node"+p.Subject.Name) }
+func problemCauses() map[problem.Kind]func(*run, problem.Problem) bool {
+	judgesTheSetup := func(*run, problem.Problem) bool { return true }
+	nodeHasHad := func(causes cause) func(*run, problem.Problem) bool {
+		return func(r *run, p problem.Problem) bool { return r.incidents.ever(causes, "node"+p.Subject.Name) }
 	}
-	followsALoss := func(r *drawnRun, p problem.Problem) bool {
+	followsALoss := func(r *run, p problem.Problem) bool {
 		return nodeHasHad(byDamage)(r, p) || r.topicsWithSetbacksOn(p.Subject) != nil
 	}
-	return map[problem.Kind]func(*drawnRun, problem.Problem) bool{
+	return map[problem.Kind]func(*run, problem.Problem) bool{
 		problem.FewReplicas: judgesTheSetup, problem.NoSpareReplica: judgesTheSetup,
 		problem.DependsOnNode: judgesTheSetup, problem.DependsOnRack: judgesTheSetup,
-		problem.DiskSpace: (*drawnRun).isNearlyFull, problem.JobStalled: (*drawnRun).mayLackRoom,
-		problem.CompactionStalled: (*drawnRun).mayLackRoom, problem.RetentionStalled: (*drawnRun).mayLackRoom,
+		problem.DiskSpace: (*run).isNearlyFull, problem.JobStalled: (*run).mayLackRoom,
+		problem.CompactionStalled: (*run).mayLackRoom, problem.RetentionStalled: (*run).mayLackRoom,
 		problem.RepairedSegment: nodeHasHad(byDamage), problem.MovedReplicasKept: nodeHasHad(byCrash),
 		problem.RecordsSetAside: followsALoss, problem.MissingOffsets: followsALoss,
-		problem.UnreadDeleted: (*drawnRun).mayLoseUnread, problem.UnreadExpiring: (*drawnRun).mayLoseUnread,
+		problem.UnreadDeleted: (*run).mayLoseUnread, problem.UnreadExpiring: (*run).mayLoseUnread,
 		// Health reports this for ten minutes. It began with a warning, which has needed an outage as its cause.
-		problem.QueueLocksExpire: (*drawnRun).haveLocksStoppedExpiring,
-		problem.FutureTimestamp:  func(r *drawnRun, _ problem.Problem) bool { return r.incidents.ever(byClock, "") },
-		problem.RecordsLost: func(r *drawnRun, p problem.Problem) bool {
+		problem.QueueLocksExpire: (*run).haveLocksStoppedExpiring,
+		problem.FutureTimestamp:  func(r *run, _ problem.Problem) bool { return r.incidents.ever(byClock, "") },
+		problem.RecordsLost: func(r *run, p problem.Problem) bool {
 			isRecovered := r.draw.disaster == lostMajority && r.incidents.ever(byDisaster, "") // which concerns every topic
 			return isRecovered || slices.ContainsFunc(r.live, func(t *drawnTopic) bool {
 				return p.Subject == problem.Topic(t.name) && t.hasHadSetback()
 			})
 		},
 		// This is also how a leader reports that the store has records which its log has lost.
-		problem.RemoteCopyFailing: func(r *drawnRun, p problem.Problem) bool {
+		problem.RemoteCopyFailing: func(r *run, p problem.Problem) bool {
 			isTiered := func(t *drawnTopic) bool { return t.allowed.tiered }
 			return slices.ContainsFunc(r.topicsWithSetbacksOn(p.Subject), isTiered)
 		},
 		// Health reports these two for five minutes. The warnings and the writers judge each refusal.
-		problem.ClientsRefused: func(r *drawnRun, _ problem.Problem) bool {
+		problem.ClientsRefused: func(r *run, _ problem.Problem) bool {
 			_, hasRefused := r.refusals.Load("commit_too_large")
 			return hasRefused && r.hasTinySegments()
 		},
-		problem.WritesRefused: func(r *drawnRun, p problem.Problem) bool { return r.hasLoweredSegments(p.Subject.Name) },
+		problem.WritesRefused: func(r *run, p problem.Problem) bool { return r.hasLoweredSegments(p.Subject.Name) },
 		// The group of the readers commits made-up offsets, at a pace of its own.
-		problem.GroupSlow:        func(_ *drawnRun, p problem.Problem) bool { return p.Subject == problem.Group(readertest.Group) },
-		problem.GroupRebalancing: func(r *drawnRun, _ problem.Problem) bool { return !r.isCalm() },
+		problem.GroupSlow:        func(_ *run, p problem.Problem) bool { return p.Subject == problem.Group(readertest.Group) },
+		problem.GroupRebalancing: func(r *run, _ problem.Problem) bool { return !r.isCalm() },
 	}
 }
 
 // nodeOf returns the node that a problem is about, or nil.
-func (r *drawnRun) nodeOf(subject problem.Subject) *node {
+func (r *run) nodeOf(subject problem.Subject) *node {
 	if i := slices.IndexFunc(r.nodes, func(n *node) bool { return problem.Broker(n.id) == subject }); i >= 0 {
 		return r.nodes[i]
 	}
@@ -142,7 +142,7 @@ func (r *drawnRun) nodeOf(subject problem.Subject) *node {
 }
 
 // topicsWithSetbacksOn returns the topics that may have lost records, and of which a node has a directory.
-func (r *drawnRun) topicsWithSetbacksOn(subject problem.Subject) (topics []*drawnTopic) {
+func (r *run) topicsWithSetbacksOn(subject problem.Subject) (topics []*drawnTopic) {
 	n := r.nodeOf(subject)
 	for _, t := range slices.Concat(r.live, r.deleted) {
 		isOfTopic := func(dir string) bool { return strings.HasPrefix(dir, t.name+"-") }
@@ -154,14 +154,14 @@ func (r *drawnRun) topicsWithSetbacksOn(subject problem.Subject) (topics []*draw
 }
 
 // tightDisksOf returns the node that a problem is about and its log directories, unless they have room for anything.
-func (r *drawnRun) tightDisksOf(p problem.Problem) (*node, []string) {
+func (r *run) tightDisksOf(p problem.Problem) (*node, []string) {
 	if n := r.nodeOf(p.Subject); n != nil && r.draw.isTight() {
 		return n, n.logDirs
 	}
 	return nil, nil
 }
 
-func (r *drawnRun) isNearlyFull(p problem.Problem) bool {
+func (r *run) isNearlyFull(p problem.Problem) bool {
 	n, logDirs := r.tightDisksOf(p)
 	return slices.ContainsFunc(logDirs, func(logDir string) bool {
 		used, _ := sizeBelow(n.disk.stored, logDir)
@@ -170,7 +170,7 @@ func (r *drawnRun) isNearlyFull(p problem.Problem) bool {
 }
 
 // mayLackRoom reports whether the node of a problem has a replica whose copy would not fit on one of its disks.
-func (r *drawnRun) mayLackRoom(p problem.Problem) bool {
+func (r *run) mayLackRoom(p problem.Problem) bool {
 	n, logDirs := r.tightDisksOf(p)
 	var fullest, largest int64
 	for _, logDir := range logDirs {
@@ -185,7 +185,7 @@ func (r *drawnRun) mayLackRoom(p problem.Problem) bool {
 }
 
 // mayLoseUnread reports whether the topic of a group can delete records.
-func (r *drawnRun) mayLoseUnread(p problem.Problem) bool {
+func (r *run) mayLoseUnread(p problem.Problem) bool {
 	c, isDrawn := r.consumersByID.Load(p.Subject.Name)
 	if !isDrawn {
 		return true // the topics of the readers and of the application have a short retention
@@ -195,7 +195,7 @@ func (r *drawnRun) mayLoseUnread(p problem.Problem) bool {
 }
 
 // haveLocksStoppedExpiring reports whether a problem has had the same count of expired locks for longer than any lock.
-func (r *drawnRun) haveLocksStoppedExpiring(p problem.Problem) bool {
+func (r *run) haveLocksStoppedExpiring(p problem.Problem) bool {
 	if r.expiredLocks == nil {
 		r.expiredLocks = map[string]time.Time{}
 	}

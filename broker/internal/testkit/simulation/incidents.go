@@ -141,7 +141,7 @@ func (l *incidents) present(node string) (causes cause) {
 }
 
 // expect notes something that concerns all nodes, until the cluster is whole again.
-func (r *drawnRun) expect(causes cause) {
+func (r *run) expect(causes cause) {
 	r.incidents.add(&incident{causes: causes, ended: time.Now()})
 }
 
@@ -153,12 +153,12 @@ func (l *incidents) mayLose(topic string) bool {
 }
 
 // expectOn is expect for a node that a fault hits besides its victim.
-func (r *drawnRun) expectOn(n *node, causes cause) {
+func (r *run) expectOn(n *node, causes cause) {
 	r.incidents.add(&incident{causes: causes, node: n.name(), replicas: n.directories()})
 }
 
 // inject begins a fault, and returns what ends it.
-func (r *drawnRun) inject(f fault, victim *node) (end func()) {
+func (r *run) inject(f fault, victim *node) (end func()) {
 	// Damage lasts longer than the outage that comes with it.
 	causes := byOutage | f.causes&^byDamage
 	i := r.incidents.add(&incident{causes: causes, node: victim.name(), replicas: victim.directories(), injected: true})
@@ -182,7 +182,7 @@ type downtime struct {
 
 // noteStop is called when a stop has returned or timed out, before the process ends. The machine then restarts
 // in every other case, which must cost nothing if the stop has synced all records.
-func (r *drawnRun) noteStop(n *node, err error) {
+func (r *run) noteStop(n *node, err error) {
 	p := n.process
 	p.stoppedCleanly = err == nil
 	matters := slices.ContainsFunc(r.live, func(t *drawnTopic) bool { return t.allowed.isUnsynced() })
@@ -282,7 +282,7 @@ func (r *run) segmentFiles(n *node) []storedFile {
 }
 
 // isRepaired reports whether scrubbing has had its time, and has left no invalid batch on a node that was damaged.
-func (r *drawnRun) isRepaired() bool {
+func (r *run) isRepaired() bool {
 	if time.Now().Before(r.scrubbedAt) {
 		return false
 	}
@@ -300,7 +300,7 @@ func (r *drawnRun) isRepaired() bool {
 }
 
 // healIncidents ends what the incidents so far explain, once their last effects have had their time.
-func (r *drawnRun) healIncidents() {
+func (r *run) healIncidents() {
 	lasting := byDamage
 	if r.isRepaired() {
 		lasting = 0
@@ -310,6 +310,6 @@ func (r *drawnRun) healIncidents() {
 }
 
 // hasHadFaultLately reports whether an incident on some node still has an effect.
-func (r *drawnRun) hasHadFaultLately() bool {
+func (r *run) hasHadFaultLately() bool {
 	return r.incidents.find(func(i *incident) bool { return i.node != "" && i.isPresent() }) != nil
 }

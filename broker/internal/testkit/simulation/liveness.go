@@ -32,12 +32,12 @@ func RunLiveness(o Options) Result {
 	}
 	d := standardDraw(random, o, nodes)
 	d.racks = racks
-	return d.run(o, (*drawnRun).serveFromCore)
+	return d.run(o, (*run).serveFromCore)
 }
 
 // serveFromCore leaves a node or its rack broken. Without racks, the core could lack two replicas of a partition if
 // more were. The nodes are repaired only after the verdict, so that their disks can be checked too.
-func (r *drawnRun) serveFromCore() {
+func (r *run) serveFromCore() {
 	victim := pick(r.random, r.nodes)
 	inCore := func(n *node) bool { return n != victim && (r.racks == "" || r.racks[n.id] != r.racks[victim.id]) }
 	if r.racks != "" {
@@ -89,7 +89,7 @@ func (r *drawnRun) serveFromCore() {
 }
 
 // cutPowerInTurn stops all nodes, with enough time between them for the ISRs to shrink.
-func (r *drawnRun) cutPowerInTurn() {
+func (r *run) cutPowerInTurn() {
 	for _, i := range r.random.Perm(len(r.nodes)) {
 		r.journal.printf("cut the power of %s", r.nodes[i].name())
 		r.cutPower(r.nodes[i])
@@ -99,7 +99,7 @@ func (r *drawnRun) cutPowerInTurn() {
 }
 
 // checkProgress requires writes, transactions and changes of topics in time, and then all checks of the clients.
-func (r *drawnRun) checkProgress() {
+func (r *run) checkProgress() {
 	began := time.Now()
 	if r.app != nil {
 		r.checkCoordinator()

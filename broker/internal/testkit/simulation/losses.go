@@ -54,7 +54,7 @@ func (h *history) setbacksSoFar() setbacks {
 }
 
 // historyOf returns that of a partition such as "a-0", or nil if it is not in a drawn topic that exists.
-func (r *drawnRun) historyOf(partition string) *history {
+func (r *run) historyOf(partition string) *history {
 	all := r.histories()
 	if i := slices.IndexFunc(all, func(h *history) bool { return h.partition.String() == partition }); i >= 0 {
 		return all[i]
@@ -64,7 +64,7 @@ func (r *drawnRun) historyOf(partition string) *history {
 
 // checkElection notes the unclean election that a controller logs, and requires that it had no better choice. One that
 // is not confirmed may be the attempt of a controller that was replaced, and is only noted.
-func (r *drawnRun) checkElection(w warning, confirmed bool) error {
+func (r *run) checkElection(w warning, confirmed bool) error {
 	h := r.historyOf(w.partition())
 	if h == nil {
 		return nil
@@ -98,13 +98,13 @@ func (r *drawnRun) checkElection(w warning, confirmed bool) error {
 }
 
 // hasSettled reports whether a node has been running without a fault for settleTime.
-func (r *drawnRun) hasSettled(node string) bool {
+func (r *run) hasSettled(node string) bool {
 	since := time.Now().Add(-settleTime)
 	return r.incidents.find(func(i *incident) bool { return i.node == node && i.lastedInto(since) }) == nil
 }
 
 // couldLead reports whether nothing has harmed the log of a replica, or has kept the controller from asking about it.
-func (r *drawnRun) couldLead(node string, h *history) bool {
+func (r *run) couldLead(node string, h *history) bool {
 	harmful := byDiskError | byFullDisk
 	if h.allowed.isUnsynced() {
 		harmful |= byPowerCut
@@ -118,7 +118,7 @@ func (r *drawnRun) couldLead(node string, h *history) bool {
 
 // requireResumedSyncs is called between rounds. It ends the allowance of the topics whose flush.messages is 1 again,
 // once their brokers have had the time and the room to sync the earlier records and to store that.
-func (r *drawnRun) requireResumedSyncs() {
+func (r *run) requireResumedSyncs() {
 	if time.Since(r.repairedAt) < settleTime || r.causesOn("")&byFullDisk != 0 {
 		return
 	}
@@ -133,7 +133,7 @@ func (r *drawnRun) requireResumedSyncs() {
 
 // mayHaveShortened reports whether one of some causes has hit a replica of a partition in this round, and no other
 // replica is sure to have kept running.
-func (r *drawnRun) mayHaveShortened(t *drawnTopic, h *history, causes cause) bool {
+func (r *run) mayHaveShortened(t *drawnTopic, h *history, causes cause) bool {
 	// A broker cannot tell a log that it has yet to create from one that it has lost.
 	isNew := h.index >= t.partitions && h.setbacksSoFar().judged == 0
 	open := r.incidents.find((*incident).isOpen)
@@ -156,7 +156,7 @@ func (r *drawnRun) mayHaveShortened(t *drawnTopic, h *history, causes cause) boo
 }
 
 // causesOfLoss returns the causes for which a partition may have lost its end in this round.
-func (r *drawnRun) causesOfLoss(t *drawnTopic, h *history) risk {
+func (r *run) causesOfLoss(t *drawnTopic, h *history) risk {
 	happened := r.disaster
 	if h.allowed.isUnsynced() && r.mayHaveShortened(t, h, byPowerCut|byDiskError) {
 		happened |= ofUnsyncedWrites
@@ -171,7 +171,7 @@ func (r *drawnRun) causesOfLoss(t *drawnTopic, h *history) risk {
 }
 
 // settleLosses ends the round for a partition, and returns the causes for which it may lack records.
-func (r *drawnRun) settleLosses(t *drawnTopic, h *history) risk {
+func (r *run) settleLosses(t *drawnTopic, h *history) risk {
 	happened := r.causesOfLoss(t, h)
 	var safeBelow int64
 	if happened == ofUnsyncedWrites {
@@ -188,7 +188,7 @@ func (r *drawnRun) settleLosses(t *drawnTopic, h *history) risk {
 
 // lowestSyncedEnd returns the offset below which each replica had synced its log, whenever its process ended in this
 // round.
-func (r *drawnRun) lowestSyncedEnd(h *history) int64 {
+func (r *run) lowestSyncedEnd(h *history) int64 {
 	lowest := int64(math.MaxInt64)
 	for _, i := range r.incidents.find((*incident).isOpen) {
 		if end, hadReplica := i.syncedEnds[h.partition.String()]; hadReplica {
@@ -219,7 +219,7 @@ func (h *history) checkGaps() error {
 }
 
 // checkLossReports requires a cause for each report of lost records that is new. It follows the audits of a round.
-func (r *drawnRun) checkLossReports() error {
+func (r *run) checkLossReports() error {
 	p := r.nodes[0].process
 	reports, _, err := (&lostend.Reports{Tree: p.tree, Catalog: p.catalog, Now: time.Now}).Read(r.ctx)
 	for _, report := range reports {
@@ -251,7 +251,7 @@ func (t *drawnTopic) hasHadSetback() bool {
 }
 
 // checkLossReported requires that health tells of the records that a topic has lost.
-func (r *drawnRun) checkLossReported(topic string) error {
+func (r *run) checkLossReported(topic string) error {
 	problems, err := r.problems()
 	if err != nil {
 		return err

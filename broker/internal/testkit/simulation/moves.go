@@ -44,9 +44,7 @@ func RunMoves(o Options) Result {
 	w := newWorld(o)
 	faults := schedule(w.random, passingFaults(), 0)
 	sizes := pick(w.random, [][2]int{{1, 1}, {1, 1}, {1, 1}, {1, 1}, {1, 1}, {1, 1}, {1, 3}, {3, 1}})
-	primary := w.startCluster(sizes[0])
-	w.check(w.app.Install(w.ctx, primary.addresses()))
-	primary.startApplication()
+	primary := w.startWithApplication(sizes[0])
 
 	standby := w.startCluster(sizes[1])
 	there := &link{world: w, from: primary, to: standby}
@@ -185,12 +183,12 @@ func (l *link) failOver() (diverging []string) {
 	copiedUpTo := time.Now().Add(-copyTime)
 	for _, n := range l.from.nodes {
 		for _, other := range l.to.nodes {
-			l.from.rush()
+			l.from.rushWriters()
 			l.network.Cut(n.name(), other.name())
 			l.sleep(l.between(0, 4*time.Second))
 		}
 	}
-	l.from.rush()
+	l.from.rushWriters()
 	l.from.cutPower(l.from.nodes...)
 	l.app.Kill()
 	l.network.Heal()

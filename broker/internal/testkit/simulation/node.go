@@ -261,6 +261,14 @@ func (r *run) cutPower(nodes ...*node) {
 	r.crash(nodes, (*simnet.Host).PowerOff, crashfs.Random())
 }
 
+// loseDisks is cutPower for machines that come back with empty disks.
+func (r *run) loseDisks(nodes ...*node) {
+	r.cutPower(nodes...)
+	for _, n := range nodes {
+		r.emptyDisk(n)
+	}
+}
+
 // crash first separates the processes from the network, the store and their disks. Nothing that they do while their
 // goroutines end can then reach another node or a later process.
 func (r *run) crash(nodes []*node, disconnect func(*simnet.Host), policy crashfs.Policy) {

@@ -29,7 +29,7 @@ const (
 // action is something that an operator does, also in the middle of faults. It is only an attempt.
 type action struct {
 	name string
-	do   func(r *drawnRun, t *drawnTopic)
+	do   func(r *run, t *drawnTopic)
 	// needs, if set, reports whether the action is possible in a setup.
 	needs func(*draw) bool
 }
@@ -37,25 +37,25 @@ type action struct {
 func actions() []action {
 	hasConsumers := func(d *draw) bool { return slices.ContainsFunc(consumerKinds(), d.has) }
 	return []action{
-		{name: "trim-topic", do: func(r *drawnRun, t *drawnTopic) { r.trim(t.histories()) }},
-		{name: "trim-partition", do: func(r *drawnRun, t *drawnTopic) { r.trim([]*history{r.somePartition(t)}) }},
-		{name: "set-topic-key", do: (*drawnRun).setTopicKey},
-		{name: "change-flush", do: (*drawnRun).changeFlush},
-		{name: "change-policy", do: (*drawnRun).changePolicy, needs: compacts},
-		{name: "set-broker-key", do: (*drawnRun).setBrokerKey},
-		{name: "recreate-topic", do: (*drawnRun).recreateTopic},
-		{name: "add-partition", do: (*drawnRun).addPartition},
-		{name: "move", do: (*drawnRun).movePartition, needs: isCluster},
-		{name: "drain", do: (*drawnRun).drainNode, needs: isCluster},
-		{name: "move-between-disks", do: (*drawnRun).moveBetweenDisks, needs: hasTwoDirs},
-		{name: "preferred-election", do: (*drawnRun).electPreferred, needs: isCluster},
-		{name: "unclean-election", do: (*drawnRun).electUnclean, needs: isCluster},
-		{name: "restart-consumers", do: (*drawnRun).restartConsumers, needs: hasConsumers},
-		{name: "reset-offsets", do: (*drawnRun).resetOffsets, needs: func(d *draw) bool { return d.has(classicGroup) }},
+		{name: "trim-topic", do: func(r *run, t *drawnTopic) { r.trim(t.histories()) }},
+		{name: "trim-partition", do: func(r *run, t *drawnTopic) { r.trim([]*history{r.somePartition(t)}) }},
+		{name: "set-topic-key", do: (*run).setTopicKey},
+		{name: "change-flush", do: (*run).changeFlush},
+		{name: "change-policy", do: (*run).changePolicy, needs: compacts},
+		{name: "set-broker-key", do: (*run).setBrokerKey},
+		{name: "recreate-topic", do: (*run).recreateTopic},
+		{name: "add-partition", do: (*run).addPartition},
+		{name: "move", do: (*run).movePartition, needs: isCluster},
+		{name: "drain", do: (*run).drainNode, needs: isCluster},
+		{name: "move-between-disks", do: (*run).moveBetweenDisks, needs: hasTwoDirs},
+		{name: "preferred-election", do: (*run).electPreferred, needs: isCluster},
+		{name: "unclean-election", do: (*run).electUnclean, needs: isCluster},
+		{name: "restart-consumers", do: (*run).restartConsumers, needs: hasConsumers},
+		{name: "reset-offsets", do: (*run).resetOffsets, needs: func(d *draw) bool { return d.has(classicGroup) }},
 	}
 }
 
-func (r *drawnRun) act(name string) {
+func (r *run) act(name string) {
 	if len(r.live) == 0 {
 		return
 	}
@@ -70,7 +70,7 @@ func (r *drawnRun) act(name string) {
 }
 
 // somePartition prefers the focus of the round.
-func (r *drawnRun) somePartition(t *drawnTopic) *history {
+func (r *run) somePartition(t *drawnTopic) *history {
 	if slices.Contains(t.histories(), r.focus) {
 		return r.focus
 	}
@@ -78,7 +78,7 @@ func (r *drawnRun) somePartition(t *drawnTopic) *history {
 }
 
 // look asks a running node for the metadata.
-func (r *drawnRun) look() (*kmsg.MetadataResponse, error) {
+func (r *run) look() (*kmsg.MetadataResponse, error) {
 	n := r.runningNode()
 	if n == nil {
 		return nil, errors.New("no node runs")
@@ -87,7 +87,7 @@ func (r *drawnRun) look() (*kmsg.MetadataResponse, error) {
 }
 
 // attempt sends a request once, logs the outcome, and reports whether it has succeeded. n is nil if no node runs.
-func attempt[R kmsg.Response](r *drawnRun, n *node, req kmsg.Request, code func(R) int16) bool {
+func attempt[R kmsg.Response](r *run, n *node, req kmsg.Request, code func(R) int16) bool {
 	if n == nil {
 		return false
 	}
@@ -101,7 +101,7 @@ func attempt[R kmsg.Response](r *drawnRun, n *node, req kmsg.Request, code func(
 	return err == nil
 }
 
-func (r *drawnRun) trim(histories []*history) {
+func (r *run) trim(histories []*history) {
 	m, err := r.look()
 	if err != nil || !histories[0].allowed.deleted {
 		return
@@ -122,13 +122,13 @@ func (r *drawnRun) trim(histories []*history) {
 	}
 }
 
-func (r *drawnRun) wasTrimmed(topic string) bool {
+func (r *run) wasTrimmed(topic string) bool {
 	_, was := r.trimmed.Load(topic)
 	return was
 }
 
 // someKey returns one of the keys that have an effect. Those that are drawn more often are also changed more often.
-func (r *drawnRun) someKey(keys []drawnKey) (name, value string) {
+func (r *run) someKey(keys []drawnKey) (name, value string) {
 	for {
 		if key := pick(r.random, keys); key.applies(r.draw) && r.random.IntN(often) < key.percent {
 			return key.name, key.value(r.random)
@@ -136,30 +136,30 @@ func (r *drawnRun) someKey(keys []drawnKey) (name, value string) {
 	}
 }
 
-func (r *drawnRun) setTopicKey(t *drawnTopic) {
+func (r *run) setTopicKey(t *drawnTopic) {
 	key, value := r.someKey(topicKeys())
 	r.set(t, key, value)
 }
 
 // changeFlush switches the syncs of a topic off or on.
-func (r *drawnRun) changeFlush(t *drawnTopic) {
+func (r *run) changeFlush(t *drawnTopic) {
 	r.set(t, flushMessages, oneOf(r.random, "1", fmt.Sprint(math.MaxInt64)))
 }
 
 // changePolicy leaves a topic only one of its two policies until the round is over. So the checks can still require
 // the work of both.
-func (r *drawnRun) changePolicy(t *drawnTopic) {
+func (r *run) changePolicy(t *drawnTopic) {
 	if t.settings[cleanupPolicy] != bothPolicies {
 		return
 	}
 	r.set(t, cleanupPolicy, oneOf(r.random, "compact", "delete"))
 	r.unfinished = append(r.unfinished, func() {
 		req := kafkatest.IncrementalAlterRequest(kmsg.ConfigResourceTypeTopic, t.name, kafkatest.Set(cleanupPolicy, bothPolicies))
-		administer(r.run, "setting the policy of "+t.name, req, alterCode, kerr.UnknownTopicOrPartition)
+		administer(r, "setting the policy of "+t.name, req, alterCode, kerr.UnknownTopicOrPartition)
 	})
 }
 
-func (r *drawnRun) set(t *drawnTopic, key, value string) {
+func (r *run) set(t *drawnTopic, key, value string) {
 	largest := t.allowed.largestValues()
 	t.allowed.note(key, value)
 	if t.allowed.largestValues() < largest {
@@ -173,7 +173,7 @@ func (r *drawnRun) set(t *drawnTopic, key, value string) {
 	attempt(r, r.runningNode(), req, alterCode)
 }
 
-func (r *drawnRun) setBrokerKey(*drawnTopic) {
+func (r *run) setBrokerKey(*drawnTopic) {
 	key, value := r.someKey(dynamicKeys(brokerKeys()))
 	r.watermarks.note(key, value)
 	r.journal.printf("set %s=%s on all brokers", key, value)
@@ -183,7 +183,7 @@ func (r *drawnRun) setBrokerKey(*drawnTopic) {
 
 // recreateTopic deletes a topic. It is created again only when the cluster is whole, because until then a fault may
 // hold back requests that name the old one.
-func (r *drawnRun) recreateTopic(t *drawnTopic) {
+func (r *run) recreateTopic(t *drawnTopic) {
 	r.retire(t)
 	attempt(r, r.runningNode(), kafkatest.DeleteTopicsRequest(t.name), deleteCode)
 	r.unfinished = append(r.unfinished, func() {
@@ -194,7 +194,7 @@ func (r *drawnRun) recreateTopic(t *drawnTopic) {
 }
 
 // checkUnknown requires that no node knows a topic.
-func (r *drawnRun) checkUnknown(topic string) error {
+func (r *run) checkUnknown(topic string) error {
 	for _, n := range r.nodes {
 		m, err := r.admin.metadata(r.ctx, n.id)
 		if err != nil {
@@ -207,7 +207,7 @@ func (r *drawnRun) checkUnknown(topic string) error {
 	return nil
 }
 
-func (r *drawnRun) addPartition(t *drawnTopic) {
+func (r *run) addPartition(t *drawnTopic) {
 	t.wantedPartitions++
 	r.journal.printf("give %s %d partitions", t.name, t.wantedPartitions)
 	req := kafkatest.CreatePartitionsRequest(t.name, t.wantedPartitions)
@@ -219,13 +219,13 @@ func (r *drawnRun) addPartition(t *drawnTopic) {
 	r.unfinished = append(r.unfinished, func() {
 		if slices.Contains(r.live, t) {
 			req.Topics[0].Count = t.wantedPartitions
-			administer(r.run, "adding partitions to "+t.name, req, code, kerr.InvalidPartitions)
+			administer(r, "adding partitions to "+t.name, req, code, kerr.InvalidPartitions)
 			r.startWriters(t)
 		}
 	})
 }
 
-func (r *drawnRun) reassign(h *history, replicas []int32) {
+func (r *run) reassign(h *history, replicas []int32) {
 	r.journal.printf("move %s to %v", h.name, replicas)
 	r.moved = true
 	req := kmsg.NewPtrAlterPartitionAssignmentsRequest()
@@ -241,13 +241,13 @@ func (r *drawnRun) reassign(h *history, replicas []int32) {
 	})
 }
 
-func (r *drawnRun) movePartition(t *drawnTopic) {
+func (r *run) movePartition(t *drawnTopic) {
 	r.reassign(r.somePartition(t), someOf(r.random, t.replicas, t.replicas, r.nodeIDs()))
 }
 
 // redirectHeldUpMoves gives another target to each move that waits for a lost node, if health says that one does.
 // Automatic moves leave an operator's reassignment alone.
-func (r *drawnRun) redirectHeldUpMoves() {
+func (r *run) redirectHeldUpMoves() {
 	problems, _ := r.problems() // the caller tries again
 	isHeldUp := func(p problem.Problem) bool { return strings.Contains(p.String(), "an operator's reassignment of") }
 	if !slices.ContainsFunc(problems, isHeldUp) {
@@ -274,7 +274,7 @@ func (r *drawnRun) redirectHeldUpMoves() {
 }
 
 // drainNode moves the drawn topics off a node, as far as the other nodes suffice.
-func (r *drawnRun) drainNode(*drawnTopic) {
+func (r *run) drainNode(*drawnTopic) {
 	drained := pick(r.random, r.nodes).id
 	others := slices.DeleteFunc(r.nodeIDs(), func(id int32) bool { return id == drained })
 	for _, t := range r.live {
@@ -286,7 +286,7 @@ func (r *drawnRun) drainNode(*drawnTopic) {
 	}
 }
 
-func (r *drawnRun) moveBetweenDisks(t *drawnTopic) {
+func (r *run) moveBetweenDisks(t *drawnTopic) {
 	h := r.somePartition(t)
 	replicas := describe(r.layout, h.partition).Replicas
 	if len(replicas) == 0 {
@@ -309,7 +309,7 @@ func (r *drawnRun) moveBetweenDisks(t *drawnTopic) {
 	attempt(r, n, req, func(resp *kmsg.AlterReplicaLogDirsResponse) int16 { return resp.Topics[0].Partitions[0].ErrorCode })
 }
 
-func (r *drawnRun) elect(h *history, kind int8) {
+func (r *run) elect(h *history, kind int8) {
 	req := kmsg.NewPtrElectLeadersRequest()
 	req.ElectionType = kind
 	req.Topics = []kmsg.ElectLeadersRequestTopic{{Topic: h.topic, Partitions: []int32{h.index}}}
@@ -321,7 +321,7 @@ func (r *drawnRun) elect(h *history, kind int8) {
 	})
 }
 
-func (r *drawnRun) electPreferred(t *drawnTopic) {
+func (r *run) electPreferred(t *drawnTopic) {
 	r.journal.printf("elect the preferred leaders of %s", t.name)
 	for _, h := range t.histories() {
 		r.elect(h, preferredLeader)
@@ -329,12 +329,12 @@ func (r *drawnRun) electPreferred(t *drawnTopic) {
 }
 
 // electUnclean has the operator watch for offline partitions from now on, and elect any replica for them.
-func (r *drawnRun) electUnclean(*drawnTopic) {
+func (r *run) electUnclean(*drawnTopic) {
 	r.journal.printf("watch for offline partitions")
 	r.watchesOffline = true
 }
 
-func (r *drawnRun) electForOffline() {
+func (r *run) electForOffline() {
 	m, err := r.look()
 	if err != nil {
 		return
@@ -350,7 +350,7 @@ func (r *drawnRun) electForOffline() {
 }
 
 // restartConsumers has the groups go on from their stored offsets, and the other readers begin again.
-func (r *drawnRun) restartConsumers(t *drawnTopic) {
+func (r *run) restartConsumers(t *drawnTopic) {
 	r.journal.printf("restart the consumers of %s", t.name)
 	for _, c := range t.consumers {
 		c.kill()
@@ -360,7 +360,7 @@ func (r *drawnRun) restartConsumers(t *drawnTopic) {
 
 // resetOffsets takes a classic group back to offset 0, which may be below the log start. It must then get all records
 // again.
-func (r *drawnRun) resetOffsets(t *drawnTopic) {
+func (r *run) resetOffsets(t *drawnTopic) {
 	c := t.consumers[slices.IndexFunc(t.consumers, func(c *consumer) bool { return c.kind == classicGroup })]
 	r.journal.printf("reset the offsets of %s", c)
 	c.kill()

@@ -165,7 +165,7 @@ func (c *consumer) mayBeOvertaken() bool {
 
 // checkStart requires that a log does not start among skipped offsets. A reader at the first of them has missed no
 // record, and would be out of range.
-func (r *drawnRun) checkStart(h *history, start int64, batches []byte) error {
+func (r *run) checkStart(h *history, start int64, batches []byte) error {
 	first, err := batch.ReadHeader(batches)
 	isGap := err == nil && first.Size() == batch.HeaderSize && first.MaxTimestamp < 0 && first.LastDelta >= skipped.MinOffsets-1
 	if !isGap || start <= first.BaseOffset {

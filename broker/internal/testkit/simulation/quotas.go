@@ -10,7 +10,7 @@ import (
 const writerID = "writer"
 
 // beginQuotas gives the writers and the consumers quotas that their usual traffic exceeds.
-func (r *drawnRun) beginQuotas(*node) func() {
+func (r *run) beginQuotas(*node) func() {
 	// A large batch or a backlog must not throttle a client for longer than it has to catch up.
 	rate := oneOf(r.random, 256, 1024.0)
 	if r.draw.isTight() || r.draw.has(largeBatches) {
@@ -24,7 +24,7 @@ func (r *drawnRun) beginQuotas(*node) func() {
 		}
 	}
 	attempt(r, r.runningNode(), quotaRequest(ids, rate), quotaCode)
-	r.unfinished = append(r.unfinished, func() { administer(r.run, "removing the quotas", quotaRequest(ids, 0), quotaCode) })
+	r.unfinished = append(r.unfinished, func() { administer(r, "removing the quotas", quotaRequest(ids, 0), quotaCode) })
 	return func() { attempt(r, r.runningNode(), quotaRequest(ids, 0), quotaCode) }
 }
 

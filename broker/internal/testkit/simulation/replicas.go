@@ -28,7 +28,7 @@ func table(records []record) map[string]string {
 }
 
 // awaitAgreement waits until checkReplicasAgree passes.
-func (r *drawnRun) awaitAgreement(what string, limit time.Duration, s scope) {
+func (r *run) awaitAgreement(what string, limit time.Duration, s scope) {
 	due := dueEnds{}
 	r.await(ErrNotRepaired, what, limit, func() error { return r.checkReplicasAgree(s, due) })
 }
@@ -71,7 +71,7 @@ func batchesBelow(log []byte, offset int64) (below []byte, end int64) {
 }
 
 // checkReplicasAgree compares the disks for all topics but the drawn ones.
-func (r *drawnRun) checkReplicasAgree(s scope, due dueEnds) error {
+func (r *run) checkReplicasAgree(s scope, due dueEnds) error {
 	if s == everything {
 		clear(r.agreedUpTo)
 	}

@@ -109,6 +109,8 @@ type world struct {
 	result        Result
 
 	// These are for all goroutines.
+	symptoms     []symptom
+	watermarks   *watermarks
 	fetchesAhead atomic.Int64
 	space        *space
 	// mayGoBack is set while a log may lose its end at any moment, so that no response is held to earlier ones.
@@ -120,6 +122,8 @@ type world struct {
 // run is the life of one cluster.
 type run struct {
 	*world
+	// draw is nil in a cluster that only has the application, until its first round.
+	draw         *draw
 	store        *memstore.Store
 	client       *client
 	admin        *session
@@ -131,15 +135,67 @@ type run struct {
 	probe        *batch.Producer        // of the last checkCoordinator
 	// agreedUpTo has the offset at which compareReplicas goes on in each partition.
 	agreedUpTo map[string]int64
+
+	created int // counts the topics
+	deleted []*drawnTopic
+	active  []activeFault
+	// unfinished completes the actions whose outcome a fault has left open.
+	unfinished []func()
+	// These are about the present round.
+	stepsInRound           int
+	disturbed, losesWrites bool
+	// destroyed says that a node has lost data, and outageBesideDestruction that another fault has followed.
+	destroyed, outageBesideDestruction bool
+	focus                              *history // may be nil
+	// disaster is what the disaster of the round can do to every partition, or 0.
+	disaster risk
+	// alone is the fault of a round in the standard setup.
+	alone Survived
+	// watchesOffline says that the operator holds unclean elections.
+	watchesOffline bool
+	badClock       *node // the only one whose clock is ever wrong, or nil
+	// repairedAt is when the cluster last became whole. No loss takes a record that is sent later.
+	repairedAt time.Time
+	// scrubbedAt is when all damage has been found.
+	scrubbedAt time.Time
+	// moved says that the operator has ever asked for a move.
+	moved bool
+	// lingersUntil is when the last effect of the faults that have ended is over.
+	lingersUntil time.Time
+	// expiredLocks has when health first gave each cause for queue_locks_expire, which names the group and a count.
+	expiredLocks map[string]time.Time
+
+	// These are for all goroutines.
+
 	// startedAt has when the last complete start of each node began, by its name.
 	startedAt sync.Map
-	// machines has a copy of each node with the disk of its last process, by its name, for other goroutines.
+	// machines has a copy of each node with the disk of its last process, by its name.
 	machines sync.Map
+	trimmed  sync.Map    // has the names of the topics that the operator has ever trimmed
+	filling  atomic.Bool // the writers fill the disks
+	checking atomic.Bool // the slow consumers must not pause
+	// consumersByID has each *consumer by its client id.
+	consumersByID sync.Map
+	// setAsideAt has when each node has last set records aside, and when each replica was set aside as a whole.
+	setAsideAt      sync.Map
+	loweredSegments sync.Map // has the names of the topics whose segment.bytes the operator has lowered
+	refusals        sync.Map // has the reasons for which a broker has kept refusing a client
+	lossReports     sync.Map // has the reports of lost records that have been judged
+	// haltedAt has when a full disk has last made a node ask for a restart, by its name.
+	haltedAt sync.Map
+
+	mu   sync.Mutex // held to change live, and by other goroutines to read it
+	live []*drawnTopic
 }
 
 func newWorld(o Options) *world {
 	w := &world{options: o, random: rand.New(rand.NewPCG(o.Seed, 0)), logDirs: 1, hasStore: o.Application}
 	w.space = &space{nodes: map[string]*fullness{}}
+	w.symptoms = symptoms()
+	w.watermarks = &watermarks{space: w.space, stop: 97}
+	for key, value := range o.Settings {
+		w.watermarks.note(key, value)
+	}
 	w.journal = &journal{began: time.Now(), file: o.Log}
 	w.ctx, w.fail = context.WithCancelCause(context.Background())
 	w.network = simnet.New(o.Seed)

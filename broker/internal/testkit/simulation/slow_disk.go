@@ -19,8 +19,8 @@ const (
 
 // slowing returns a fault of a disk that still works. If it is alone, it goes to the controller, or to a leader if the
 // controller has no replicas, and lasts until the cluster does without that node.
-func slowing(begin func(*drawnRun, *node) func()) func(*drawnRun, *node) func() {
-	return func(r *drawnRun, n *node) func() {
+func slowing(begin func(*run, *node) func()) func(*run, *node) func() {
+	return func(r *run, n *node) func() {
 		if !r.isAlone() {
 			return begin(r, n)
 		}
@@ -38,7 +38,7 @@ func slowing(begin func(*drawnRun, *node) func()) func(*drawnRun, *node) func() 
 }
 
 // awaitSidelined requires that a node with a slow disk is named, and loses its role and its place in the ISRs.
-func (r *drawnRun) awaitSidelined(n *node) {
+func (r *run) awaitSidelined(n *node) {
 	r.await(ErrUnavailable, "doing without the slow disk", sidelineTime, func() error {
 		m, err := r.admin.metadata(r.ctx, n.id)
 		if err != nil {
@@ -59,7 +59,7 @@ func (r *drawnRun) awaitSidelined(n *node) {
 }
 
 // beginHungDisks stops the disks of all nodes. If it is alone it lasts for a second, which must not move a leader.
-func (r *drawnRun) beginHungDisks(*node) func() {
+func (r *run) beginHungDisks(*node) func() {
 	if r.isAlone() {
 		r.awaitWhole(recoveryTime)
 	}
@@ -84,7 +84,7 @@ func (r *drawnRun) beginHungDisks(*node) func() {
 	}
 }
 
-func (r *drawnRun) checkLeadersStayed(before *kmsg.MetadataResponse) {
+func (r *run) checkLeadersStayed(before *kmsg.MetadataResponse) {
 	r.awaitWhole(recoveryTime)
 	for _, h := range r.histories() {
 		// The controller may move a leader back to the preferred replica at any time.

@@ -15,7 +15,7 @@ func Run(o Options) Result {
 	for _, name := range schedule(random, o.Faults, o.MaxFaults) {
 		d.rounds = append(d.rounds, roundOf(random, name, o.LongFaults))
 	}
-	return d.run(o, (*drawnRun).playRounds)
+	return d.run(o, (*run).playRounds)
 }
 
 func isStandard(d *draw) bool { return d.standard }
@@ -75,19 +75,17 @@ func (r *run) survive(name string) {
 	if r.ctx.Err() != nil || !r.checkFaults(name) {
 		return
 	}
-	d := standardDraw(r.random, r.options, len(r.nodes))
-	d.topics = nil
-	alone := r.newDrawnRun(d)
-	alone.run = r
-	alone.play(roundOf(r.random, name, false))
+	r.draw = standardDraw(r.random, r.options, len(r.nodes))
+	r.draw.topics = nil
+	r.play(roundOf(r.random, name, false))
 }
 
 // isAlone reports whether the present fault is the only one of its round, in the standard setup.
-func (r *drawnRun) isAlone() bool { return r.draw.standard && r.stepsInRound == 1 }
+func (r *run) isAlone() bool { return r.draw.standard && r.stepsInRound == 1 }
 
 // beginAlone limits the waits of producers during a fault that is about to begin. Their usual timeout is longer than
 // maxWait, so a broker that cannot work has to say so.
-func (r *drawnRun) beginAlone(f fault, victim *node) {
+func (r *run) beginAlone(f fault, victim *node) {
 	r.alone = Survived{Name: f.name, Node: victim.id}
 	switch {
 	case f.total:
@@ -104,7 +102,7 @@ func (r *drawnRun) beginAlone(f fault, victim *node) {
 
 // checkStandardRound is checkRound for a cluster that must become whole by itself, and whose disks can be compared
 // while it is written to.
-func (r *drawnRun) checkStandardRound() {
+func (r *run) checkStandardRound() {
 	r.availability.resume()
 	r.sleep(time.Until(r.lingersUntil)) // a call to the store that still hangs would be a second fault beside the next
 	f, limit := faultNamed(r.alone.Name), recoveryTime
@@ -125,13 +123,13 @@ func (r *drawnRun) checkStandardRound() {
 }
 
 // awaitScrubbed waits until all replicas are right, also those whose damage only scrubbing finds.
-func (r *drawnRun) awaitScrubbed() {
+func (r *run) awaitScrubbed() {
 	const limit = scrubInterval + recoveryTime
 	r.awaitReplicas(limit)
 	r.awaitAgreement("repairing a file", limit, everything)
 }
 
-func (r *drawnRun) awaitReplicas(limit time.Duration) {
+func (r *run) awaitReplicas(limit time.Duration) {
 	for _, h := range r.histories() {
 		r.await(ErrNotRepaired, "making the replicas equal", limit, func() error { return r.checkReplicas(h) })
 	}

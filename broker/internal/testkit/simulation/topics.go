@@ -53,18 +53,3 @@ func (r *run) remove(topic string) {
 }
 
 func deleteCode(resp *kmsg.DeleteTopicsResponse) int16 { return resp.Topics[0].ErrorCode }
-
-// rush makes the application write without a pause, and returns in the middle of that.
-func (r *run) rush() {
-	if r.app != nil {
-		r.app.Rush()
-	}
-	r.sleep(r.between(0, rushTime))
-}
-
-func wake(writer chan<- struct{}) {
-	select {
-	case writer <- struct{}{}:
-	default:
-	}
-}

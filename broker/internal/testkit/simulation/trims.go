@@ -11,7 +11,7 @@ import (
 
 // watchTrims reads the first records of a trimmed partition from each of its later leaders. The audit after a round
 // would miss deleted records that are back only until the next trim or the next election.
-func (r *drawnRun) watchTrims() {
+func (r *run) watchTrims() {
 	s := r.client.newSession(0)
 	defer s.close()
 	for r.sleep(time.Second) {
@@ -40,7 +40,7 @@ func (r *drawnRun) watchTrims() {
 }
 
 // readFirst returns the first batches that a leader serves in its epoch.
-func (r *drawnRun) readFirst(s *session, p *partition, d kmsg.MetadataResponseTopicPartition) (reading, error) {
+func (r *run) readFirst(s *session, p *partition, d kmsg.MetadataResponseTopicPartition) (reading, error) {
 	req := kafkatest.ListOffsetsRequest(p.topic, earliestOffset, p.index)
 	req.Topics[0].Partitions[0].CurrentLeaderEpoch = d.LeaderEpoch
 	resp, err := ask[*kmsg.ListOffsetsResponse](r.ctx, s, d.Leader, shortTimeout, req)

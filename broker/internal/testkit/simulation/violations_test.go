@@ -15,7 +15,7 @@ import (
 )
 
 // addNodeWithRecord adds a node without a process, whose replica of a-0 has one acknowledged record in one segment.
-func (r *drawnRun) addNodeWithRecord(t *testing.T) (*entry, storedFile) {
+func (r *run) addNodeWithRecord(t *testing.T) (*entry, storedFile) {
 	h := r.live[0].all[0]
 	h.lastOfKey = map[string]int{}
 	e, name := h.add("key", []byte("value"), visible)
@@ -44,14 +44,14 @@ func (r *drawnRun) addNodeWithRecord(t *testing.T) (*entry, storedFile) {
 }
 
 func TestARecordThatMustGoFailsARunIfItStays(t *testing.T) {
-	for want, await := range map[error]func(*drawnRun, *entry){
-		ErrNotErased: func(r *drawnRun, e *entry) {
+	for want, await := range map[error]func(*run, *entry){
+		ErrNotErased: func(r *run, e *entry) {
 			e.trimmed = true
 			r.draw.diskSize = 8 << 20 // a tight disk is no excuse
 			r.draw.backup = true      // so there is no store to search
 			r.awaitErased()
 		},
-		ErrWorkUndone: func(r *drawnRun, e *entry) {
+		ErrWorkUndone: func(r *run, e *entry) {
 			// The cluster is not whole, which is no excuse without a full disk.
 			r.awaitWork([]owedWork{{job: "retention", node: r.nodes[0], history: r.live[0].all[0], witness: e}}, "in a test")
 		},

@@ -75,7 +75,7 @@ func (w warning) topic() string {
 func (w warning) replica() string { return w["on"] + " " + w.partition() }
 
 // causesOn returns what can explain a warning of a node now, or of any node for "".
-func (r *drawnRun) causesOn(node string) cause {
+func (r *run) causesOn(node string) cause {
 	causes := byDraw | r.incidents.present(node)
 	// A replica that catches up can fill a disk before its broker has removed what is waiting. The writers judge
 	// whether that may stop them.
@@ -97,7 +97,7 @@ func (r *drawnRun) causesOn(node string) cause {
 
 // mayHaveUnreadDamage reports whether a node was damaged, and no round has ended in which it was started after the
 // repair. Some files are only read by a start.
-func (r *drawnRun) mayHaveUnreadDamage(node string) bool {
+func (r *run) mayHaveUnreadDamage(node string) bool {
 	damages := r.incidents.find(func(i *incident) bool { return i.causes&byDamage != 0 && i.node == node })
 	if damages == nil {
 		return false
@@ -110,7 +110,7 @@ func (r *drawnRun) mayHaveUnreadDamage(node string) bool {
 }
 
 // checkWarning is called with each warning and error that a broker logs.
-func (r *drawnRun) checkWarning(line string) {
+func (r *run) checkWarning(line string) {
 	w := parseWarning(line)
 	r.actOn(w)
 	if w.is("unclean leader election") && !r.check(r.checkElection(w, w.is("unclean leader election;"))) {
@@ -125,7 +125,7 @@ func (r *drawnRun) checkWarning(line string) {
 }
 
 // actOn remembers a warning, or has the operator do what it asks for.
-func (r *drawnRun) actOn(w warning) {
+func (r *run) actOn(w warning) {
 	switch {
 	case w.is("replica is set aside", "log may be newer than the metadata and is set aside"):
 		r.setAsideAt.Store(w.replica(), time.Now())
@@ -149,7 +149,7 @@ func (r *drawnRun) actOn(w warning) {
 }
 
 // isSymptom reports whether the table of symptoms explains a warning.
-func (r *drawnRun) isSymptom(w warning) bool {
+func (r *run) isSymptom(w warning) bool {
 	here, anywhere := r.causesOn(w["on"]), r.causesOn("")
 	if !r.incidents.mayLose(w.topic()) {
 		here &^= byLoss
@@ -168,7 +168,7 @@ func (r *drawnRun) isSymptom(w warning) bool {
 }
 
 // isExcused reports whether a warning has a reason that depends on its fields.
-func (r *drawnRun) isExcused(w warning) bool {
+func (r *run) isExcused(w warning) bool {
 	excuses, node := r.journal.excuses, w["on"]
 	causes := r.causesOn(node)
 	if excuses(damagedNode, causes&byDamage != 0) {
@@ -216,7 +216,7 @@ const waitsForRoom = "it waits for room"
 // refusedClient is the kind of warning whose field "reason" says why a client is refused.
 const refusedClient = "client keeps being refused"
 
-func (r *drawnRun) mayRefuse(w warning) bool {
+func (r *run) mayRefuse(w warning) bool {
 	excuses := r.journal.excuses
 	switch w["reason"] {
 	case "not_authorized":
@@ -235,38 +235,38 @@ func (r *drawnRun) mayRefuse(w warning) bool {
 	return false
 }
 
-func (r *drawnRun) hasTinySegments() bool {
+func (r *run) hasTinySegments() bool {
 	return r.draw.settings["offsets.topic.segment.bytes"] == "1024"
 }
 
 // hasLoweredSegments reports whether the operator has ever lowered segment.bytes of a topic with that name.
-func (r *drawnRun) hasLoweredSegments(topic string) bool {
+func (r *run) hasLoweredSegments(topic string) bool {
 	_, has := r.loweredSegments.Load(topic)
 	return has
 }
 
 // hasStartedSince reports whether a node has completed a start that began after a time.
-func (r *drawnRun) hasStartedSince(node string, t time.Time) bool {
+func (r *run) hasStartedSince(node string, t time.Time) bool {
 	startedAt, hasStarted := r.startedAt.Load(node)
 	return hasStarted && startedAt.(time.Time).After(t)
 }
 
 // isFirstStartWithout reports whether the replica of a warning was set aside, and its node has not started since.
-func (r *drawnRun) isFirstStartWithout(w warning) bool {
+func (r *run) isFirstStartWithout(w warning) bool {
 	setAsideAt, wasSetAside := r.setAsideAt.Load(w.replica())
 	return wasSetAside && !r.hasStartedSince(w["on"], setAsideAt.(time.Time))
 }
 
 // awaitsRestart reports whether a node has halted on a full disk, and has not started since. It does so if raft has
 // removed entries from its log and cannot store their replacements.
-func (r *drawnRun) awaitsRestart(n *node) bool {
+func (r *run) awaitsRestart(n *node) bool {
 	haltedAt, hasHalted := r.haltedAt.LoadAndDelete(n.name())
 	return hasHalted && !r.hasStartedSince(n.name(), haltedAt.(time.Time))
 }
 
 // mayLackLogStart reports whether a node may have deleted segments of a partition on a full disk, and has ended before
 // it could write the new log start. Nothing then distinguishes that deletion from removed files.
-func (r *drawnRun) mayLackLogStart(node, partition string) bool {
+func (r *run) mayLackLogStart(node, partition string) bool {
 	hasEnded := r.incidents.find(func(i *incident) bool {
 		return i.node == node && !i.injected && i.isPresent() && slices.Contains(i.replicas, partition)
 	}) != nil

@@ -13,10 +13,10 @@ import (
 )
 
 // newJudgedRun returns a run without nodes that has had some incidents. Its topic "a" has one partition.
-func newJudgedRun(t *testing.T, settings map[string]string, had ...incident) *drawnRun {
+func newJudgedRun(t *testing.T, settings map[string]string, had ...incident) *run {
 	w := newWorld(Options{})
 	t.Cleanup(func() { w.fail(nil) })
-	r := &drawnRun{run: &run{world: w}, draw: &draw{}, symptoms: symptoms(), watermarks: &watermarks{space: w.space, stop: 97}}
+	r := &run{world: w, draw: &draw{}}
 	topic := &drawnTopic{topicDraw: topicDraw{name: "a", partitions: 1, replicas: 2}, allowed: newAllowances(r.watermarks, settings)}
 	topic.all = []*history{{partition: &partition{topic: "a"}, allowed: topic.allowed}}
 	r.live = []*drawnTopic{topic}
@@ -26,7 +26,7 @@ func newJudgedRun(t *testing.T, settings map[string]string, had ...incident) *dr
 	return r
 }
 
-func (r *drawnRun) accepts(line string) bool {
+func (r *run) accepts(line string) bool {
 	r.checkWarning(line)
 	return r.ctx.Err() == nil
 }

@@ -43,7 +43,7 @@ type policy struct {
 }
 
 // policyOf asks for the settings of a topic, because a request that has failed may still have changed them.
-func (r *drawnRun) policyOf(topic string) (policy, error) {
+func (r *run) policyOf(topic string) (policy, error) {
 	req := kafkatest.DescribeConfigsRequest(kmsg.ConfigResourceTypeTopic, topic)
 	node := r.admin.anyNode()
 	resp, err := ask[*kmsg.DescribeConfigsResponse](r.ctx, r.admin, node, operatorTimeout, req)
@@ -70,7 +70,7 @@ func (r *drawnRun) policyOf(topic string) (policy, error) {
 	return p, errors.Join(refusal(node, resp.Resources[0].ErrorCode), err)
 }
 
-func (r *drawnRun) awaitPolicy(topic string) (p policy) {
+func (r *run) awaitPolicy(topic string) (p policy) {
 	r.await(ErrUnavailable, "describing "+topic, promisedWait, func() (err error) {
 		p, err = r.policyOf(topic)
 		return err
@@ -194,7 +194,7 @@ type owedWork struct {
 
 // findOwedWork returns what the settings require of the replicas, judging by their disks. Either a disk is full, or
 // the writers have ended.
-func (r *drawnRun) findOwedWork(isFull bool) (owed []owedWork) {
+func (r *run) findOwedWork(isFull bool) (owed []owedWork) {
 	for _, t := range r.live {
 		p := r.awaitPolicy(t.name)
 		// Retention waits for deliveries, which wait like producers.
@@ -225,7 +225,7 @@ func (r *drawnRun) findOwedWork(isFull bool) (owed []owedWork) {
 }
 
 // roomBeside returns how large a copy fits on the disk of a replica.
-func (r *drawnRun) roomBeside(n *node, h *history) int64 {
+func (r *run) roomBeside(n *node, h *history) int64 {
 	if !r.draw.isTight() {
 		return math.MaxInt64
 	}
@@ -235,7 +235,7 @@ func (r *drawnRun) roomBeside(n *node, h *history) int64 {
 }
 
 // isOwed reports whether the record is still there, and for compaction, whether its copy still fits.
-func (r *drawnRun) isOwed(w owedWork) bool {
+func (r *run) isOwed(w owedWork) bool {
 	segments, room := w.history.readSegments(w.node), r.roomBeside(w.node, w.history)
 	isThere := slices.ContainsFunc(segments, func(s storedSegment) bool {
 		return slices.ContainsFunc(s.records, func(record storedRecord) bool { return record.entry == w.witness })
@@ -247,7 +247,7 @@ func (r *drawnRun) isOwed(w owedWork) bool {
 
 // awaitWork requires that the work which is due now gets done. It gives up only if a full disk has stopped a replica
 // or a node, which then needs the operator.
-func (r *drawnRun) awaitWork(owed []owedWork, situation string) {
+func (r *run) awaitWork(owed []owedWork, situation string) {
 	for began := time.Now(); len(owed) > 0 && r.sleep(workPause); {
 		owed = slices.DeleteFunc(owed, func(w owedWork) bool { return !r.isOwed(w) })
 		mayBeFull := r.draw.isTight() && r.causesOn("")&byFullDisk != 0
@@ -263,7 +263,7 @@ func (r *drawnRun) awaitWork(owed []owedWork, situation string) {
 }
 
 // checkWaitForRoom requires that a compaction which says that it waits has a segment whose copy may not fit.
-func (r *drawnRun) checkWaitForRoom(w warning) error {
+func (r *run) checkWaitForRoom(w warning) error {
 	h := r.historyOf(w.partition())
 	machine, isKnown := r.machines.Load(w["on"])
 	if h == nil || !isKnown || r.hasHadFaultLately() {
@@ -323,12 +323,12 @@ func (n *node) hasOtherCopies() bool {
 	return false
 }
 
-func (r *drawnRun) isWhole() bool {
+func (r *run) isWhole() bool {
 	return !slices.ContainsFunc(r.nodes, func(n *node) bool { return n.process == nil || r.checkNode(n) != nil })
 }
 
 // isStillFull is isFull for an operator who first lets the brokers do the work that would free their disks.
-func (r *drawnRun) isStillFull() bool {
+func (r *run) isStillFull() bool {
 	if !r.isFull() {
 		return false
 	}

@@ -38,7 +38,7 @@ var ErrRefused = errors.New("refused without a reason")
 type writer struct {
 	*lane   // the one whose turn it is
 	lanes   []*lane
-	run     *drawnRun
+	run     *run
 	keys    int
 	session *session
 	random  *rand.Rand
@@ -57,7 +57,7 @@ type lane struct {
 	next int64
 }
 
-func (r *drawnRun) newWriter(t *drawnTopic, lanes []*lane) *writer {
+func (r *run) newWriter(t *drawnTopic, lanes []*lane) *writer {
 	s := r.client.newSession(int(lanes[0].history.index))
 	s.dialer.ClientID = writerID
 	if r.draw.has(firstTransactions) {
@@ -345,7 +345,7 @@ func (w *writer) mayBeRefused(p *pending, err error) bool {
 }
 
 // watchWriters fails the run if a writer waits for longer than the faults and the disks explain.
-func (r *drawnRun) watchWriters() {
+func (r *run) watchWriters() {
 	for r.sleep(time.Second) {
 		for _, h := range r.histories() {
 			since, cause := h.waiting()
