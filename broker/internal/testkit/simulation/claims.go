@@ -5,6 +5,8 @@ import (
 	"encoding/binary"
 	"errors"
 	"net"
+	"syscall"
+	"time"
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 
@@ -33,7 +35,7 @@ func (h *watchedHost) DialContext(ctx context.Context, network, address string) 
 	if err != nil {
 		return nil, err
 	}
-	return &watchedConn{Conn: pausingConn{conn, h.paused}, host: h}, nil
+	return &watchedConn{Conn: pausingConn{conn, h}, host: h}, nil
 }
 
 // Listen implements network.Network.
@@ -42,12 +44,12 @@ func (h *watchedHost) Listen(ctx context.Context, network, address string) (net.
 	if err != nil {
 		return nil, err
 	}
-	return pausingListener{l, h.paused}, nil
+	return pausingListener{l, h}, nil
 }
 
 type pausingListener struct {
 	net.Listener
-	paused *gate
+	host *watchedHost
 }
 
 func (l pausingListener) Accept() (net.Conn, error) {
@@ -55,27 +57,31 @@ func (l pausingListener) Accept() (net.Conn, error) {
 	if err != nil {
 		return nil, err
 	}
-	return pausingConn{conn, l.paused}, nil
+	return pausingConn{conn, l.host}, nil
 }
 
-// pausingConn lets nothing in or out while its process is paused.
+// pausingConn lets nothing in or out while its process is paused. It also notes when it is reset.
 type pausingConn struct {
 	net.Conn
-	paused *gate
+	host *watchedHost
 }
 
 func (c pausingConn) Read(p []byte) (int, error) {
-	defer c.paused.pass()
-	return c.Conn.Read(p)
+	n, err := c.Conn.Read(p)
+	c.host.paused.pass()
+	if errors.Is(err, syscall.ECONNRESET) {
+		c.host.run.resetAt.Store(c.host.node.name(), time.Now())
+	}
+	return n, err
 }
 
 func (c pausingConn) Write(p []byte) (int, error) {
-	c.paused.pass()
+	c.host.paused.pass()
 	return c.Conn.Write(p)
 }
 
 func (c pausingConn) Close() error {
-	c.paused.pass()
+	c.host.paused.pass()
 	return c.Conn.Close()
 }
 

@@ -338,6 +338,7 @@ func (r *run) auditTopic(t *drawnTopic, whole bool) {
 	hasLost := false
 	for _, h := range t.histories() {
 		h.closeTrims()
+		r.noteFailingStore(h)
 		risks := r.settleLosses(t, h)
 		r.await(ErrRecords, "reading "+h.name, r.availability.patience(), func() error {
 			lost, err := r.audit(h, whole, risks)

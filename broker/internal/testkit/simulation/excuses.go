@@ -19,7 +19,7 @@ const (
 	hiddenByTrim      excuse = "a trim that has failed hides records from a consumer"
 	resetToEnd        excuse = "a consumer that has missed a record resets to the end"
 	storedAgain       excuse = "a retry after the deletion of a delayed record stores it again"
-	gapInStore        excuse = "the log start passes a gap that only a failing store has"
+	gapInStore        excuse = "a trim passes a gap that only a failing store has"
 	lostMarker        excuse = "a transaction of version 1 hangs after a loss until the operator ends it"
 	compactedOutcome  excuse = "a transaction of version 2 hangs after a loss, because compaction has removed its outcome"
 	workOnFullDisk    excuse = "a full disk stops a replica before retention or compaction is done"
@@ -38,7 +38,7 @@ const (
 	earlyDeletion      excuse = "a disk is above gregor.disk.delete.percent"
 	jobWithoutRoom     excuse = "a job waits for room on a tight disk"
 	compactedQueue     excuse = "a queue reads a compacted topic"
-	movedReplicaGone   excuse = "a move between disks names a replica that has left"
+	movedReplicaGone   excuse = "a move between disks names a replica that its node lacks"
 	remoteMetadataAway excuse = "a scrub of the store lacks __remote_log_metadata"
 )
 

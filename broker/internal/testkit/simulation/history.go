@@ -44,6 +44,8 @@ type history struct {
 	// bytes is an upper limit of what has been appended, and repeatedBytes what retries and markers may have added.
 	bytes, repeatedBytes int64
 	trimRequested        int64 // the highest offset of any DeleteRecords
+	// trimmedWithoutStore is what trimRequested was when the store last failed.
+	trimmedWithoutStore int64
 	// sentBatches has the checksum of each batch. It is nil unless the log must keep them as they were sent.
 	sentBatches map[uint32]bool
 	// backedUp is the time before which a restore must keep what was acknowledged.

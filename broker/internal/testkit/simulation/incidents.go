@@ -58,6 +58,8 @@ type incident struct {
 	replicas []string
 	// syncedEnds has, for the end of a process, the offset up to which each replica of a drawn topic was synced.
 	syncedEnds map[string]int64
+	// endedFull says that a process has ended on a full disk.
+	endedFull bool
 	// injected says that it is a fault of the draw, and not the result of one.
 	injected bool
 	// ended is when the fault has ended, and healed when its last effect is over. Both are zero until they are known.
@@ -204,6 +206,7 @@ func (r *run) noteEnd(n *node) {
 	}
 	i := r.incidents.add(&incident{
 		causes: causes, node: n.name(), replicas: n.directories(), syncedEnds: r.syncedEnds(n),
+		endedFull: r.causesOn(n.name())&byFullDisk != 0,
 	})
 	n.down = &downtime{incident: i, boots: n.process.boots, synced: n.process.hasSyncedAll}
 }

@@ -109,6 +109,7 @@ func (r *run) trim(histories []*history) {
 	percent := oneOf[int64](r.random, 1, 10, 50, 90, 100)
 	for _, h := range histories {
 		offset := h.requestTrim(percent)
+		r.noteFailingStore(h)
 		r.trimmed.Store(h.topic, true)
 		requested := time.Now()
 		r.journal.printf("trim %s to offset %d", h.name, offset)

@@ -100,18 +100,25 @@ func (c *consumer) handleOutOfRange(ctx context.Context, client *kgo.Client, fet
 	})
 }
 
-// checkMissed requires that something at the position of a consumer, or after it, may have been deleted.
+// checkMissed requires a cause for an OFFSET_OUT_OF_RANGE that the consumer has got.
 func (c *consumer) checkMissed(h *history) error {
+	hasCause := c.mayHaveMissed(h)
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	c.outOfRangeAt = time.Now()
+	if hasCause {
+		return nil
+	}
+	return fmt.Errorf("%w: %s at offset %d of %s", ErrNeedlessReset, c, c.positions[h.index], h.name)
+}
+
+// mayHaveMissed reports whether something at the position of a consumer, or after it, may have been deleted.
+func (c *consumer) mayHaveMissed(h *history) bool {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	h.mu.Lock()
 	defer h.mu.Unlock()
-	c.outOfRangeAt = time.Now()
-	position := c.positions[h.index]
-	if h.mayHaveDeletedFrom(position) {
-		return nil
-	}
-	return fmt.Errorf("%w: %s at offset %d of %s", ErrNeedlessReset, c, position, h.name)
+	return h.mayHaveDeletedFrom(c.positions[h.index])
 }
 
 // mayHaveDeletedFrom reports whether the first thing that a log has stored at an offset or after it may have been
@@ -155,12 +162,20 @@ func (c *consumer) mayBeOvertaken() bool {
 	if c.reset != byClient {
 		return isJudged // checkMissed sees each time
 	}
-	if c.slow {
-		// It can pause before it fetches from the new start, and be restarted or overtaken meanwhile.
-		return slices.ContainsFunc(c.topic.histories(), (*history).mayHaveMovedStart)
+	// A slow one can pause before it fetches from the new start, and be restarted or overtaken meanwhile. Otherwise
+	// franz-go sends that fetch when its fetch of the node's other partitions has returned.
+	isTooLate := c.slow || c.topic.allowed.deletes(time.Now().Add(-fetchWait), 0)
+	return isTooLate && slices.ContainsFunc(c.topic.histories(), c.mayHaveMissed)
+}
+
+// noteFailingStore remembers the trims of a tiered partition so far, if the store is failing. A leader that applies or
+// repeats one of them now cannot see a gap that only the store has.
+func (r *run) noteFailingStore(h *history) {
+	if h.allowed.tiered && r.incidents.present("")&byStore != 0 {
+		h.mu.Lock()
+		defer h.mu.Unlock()
+		h.trimmedWithoutStore = h.trimRequested
 	}
-	// franz-go sends that fetch only when its fetch of the node's other partitions has returned.
-	return c.topic.allowed.deletes(time.Now().Add(-fetchWait), 0)
 }
 
 // checkStart requires that a log does not start among skipped offsets. A reader at the first of them has missed no
@@ -171,7 +186,9 @@ func (r *run) checkStart(h *history, start int64, batches []byte) error {
 	if !isGap || start <= first.BaseOffset {
 		return nil
 	}
-	if r.journal.excuses(gapInStore, h.allowed.tiered && r.incidents.ever(byStore, "")) {
+	h.mu.Lock()
+	defer h.mu.Unlock()
+	if r.journal.excuses(gapInStore, start <= h.trimmedWithoutStore) {
 		return nil
 	}
 	return fmt.Errorf("%w: %s starts at %d, in the gap that begins at %d", ErrNeedlessReset, h.name, start, first.BaseOffset)

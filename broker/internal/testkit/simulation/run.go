@@ -183,6 +183,8 @@ type run struct {
 	lossReports     sync.Map // has the reports of lost records that have been judged
 	// haltedAt has when a full disk has last made a node ask for a restart, by its name.
 	haltedAt sync.Map
+	// resetAt has when each node has last found a connection reset.
+	resetAt sync.Map
 
 	mu   sync.Mutex // held to change live, and by other goroutines to read it
 	live []*drawnTopic

@@ -42,6 +42,7 @@ func symptoms() (all []symptom) {
 		kerr.NotLeaderForPartition.Message, kerr.NotEnoughReplicas.Message,
 		"no connection", "the cluster's quorum has no majority", "the quorum's leader",
 		"did not answer", "session has ended")
+	failures(byCrash, syscall.ECONNRESET.Error())
 	failures(byDiskError, syscall.EIO.Error())
 	failures(byFullDisk, syscall.ENOSPC.Error())
 	failures(byDiskError|byFullDisk, "after a storage failure", "which is offline")

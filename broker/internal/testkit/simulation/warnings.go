@@ -12,6 +12,7 @@ import (
 
 	"gregor/broker/internal/integrity/setaside"
 	"gregor/internal/config/systemtopic"
+	"gregor/log/logdir"
 )
 
 // ErrUnexplainedWarning is the violation of a broker that logs a warning or an error which no fault explains.
@@ -77,15 +78,10 @@ func (w warning) replica() string { return w["on"] + " " + w.partition() }
 // causesOn returns what can explain a warning of a node now, or of any node for "".
 func (r *run) causesOn(node string) cause {
 	causes := byDraw | r.incidents.present(node)
-	// A replica that catches up can fill a disk before its broker has removed what is waiting. The writers judge
-	// whether that may stop them.
-	wasFull := func(node string) bool {
-		return r.space.hasOverflowed(node) || r.watermarks.mayStopOn(node, time.Now().Add(-promisedWait))
-	}
-	if wasFull(node) {
+	if r.wasFull(node) {
 		causes |= byFullDisk
 	}
-	if wasFull("") {
+	if r.wasFull("") {
 		causes |= byOutage // the others see a node that cannot work
 	}
 	hasFault := r.incidents.find(func(i *incident) bool { return i.node == node && i.isPresent() }) != nil
@@ -93,6 +89,12 @@ func (r *run) causesOn(node string) cause {
 		causes |= byDamage
 	}
 	return causes
+}
+
+// wasFull reports whether a disk of a node, or of any node for "", has lately been full. A replica that catches up can
+// fill one before its broker has removed what is waiting. The writers judge whether that may stop them.
+func (r *run) wasFull(node string) bool {
+	return r.space.hasOverflowed(node) || r.watermarks.mayStopOn(node, time.Now().Add(-promisedWait))
 }
 
 // mayHaveUnreadDamage reports whether a node was damaged, and no round has ended in which it was started after the
@@ -195,15 +197,16 @@ func (r *run) isExcused(w warning) bool {
 	case w.is("a share group reads a compacted topic"):
 		h := r.historyOf(w["topic"] + "-0")
 		return excuses(compactedQueue, h == nil || h.allowed.compacted) // without a history, it has just been deleted
-	case w.is("partition is not moved") && w.failsWith("no such partition"):
-		return excuses(movedReplicaGone, true)
+	case w.is("partition is not moved") && w.failsWith(logdir.ErrNotFound.Error()):
+		// A disk that hangs or fails can keep the directory of a replica that its broker has given up.
+		return excuses(movedReplicaGone, !r.hasDirectory(node, w.partition()) || causes&(byStall|byDiskError) != 0)
 	case w.is("objects in the remote store cannot be checked") && w.failsWith(systemtopic.RemoteMetadata):
-		return excuses(remoteMetadataAway, causes&byOutage != 0)
+		return excuses(remoteMetadataAway, r.mayLackRemoteMetadata(node))
 	case w.failsWith(waitsForRoom):
 		return excuses(jobWithoutRoom, r.draw.isTight())
 	case w.failsWith(syscall.ECONNRESET.Error()):
 		// A machine that loses its power closes no connection. An idle one fails when it is next used.
-		return excuses(idleConnection, r.incidents.ever(byCrash, ""))
+		return excuses(idleConnection, r.hasJustBeenReset(node) && r.incidents.ever(byCrash, ""))
 	case w.failsWith("bytes, segment.bytes is 1024"):
 		return excuses(tinyOffsetSegments, r.hasTinySegments())
 	}
@@ -268,10 +271,39 @@ func (r *run) awaitsRestart(n *node) bool {
 // it could write the new log start. Nothing then distinguishes that deletion from removed files.
 func (r *run) mayLackLogStart(node, partition string) bool {
 	hasEnded := r.incidents.find(func(i *incident) bool {
-		return i.node == node && !i.injected && i.isPresent() && slices.Contains(i.replicas, partition)
+		return i.node == node && i.endedFull && i.isPresent() && slices.Contains(i.replicas, partition)
 	}) != nil
 	h := r.historyOf(partition)
-	return hasEnded && r.causesOn(node)&byFullDisk != 0 && (h == nil || h.mayHaveMovedStart())
+	return hasEnded && (h == nil || h.mayHaveMovedStart())
+}
+
+// hasJustBeenReset reports whether a connection of a node was reset so lately that the node may still warn of it.
+func (r *run) hasJustBeenReset(node string) bool {
+	resetAt, wasReset := r.resetAt.Load(node)
+	return wasReset && time.Since(resetAt.(time.Time)) < calmDelay
+}
+
+// hasDirectory reports whether the disk of a node has a replica now.
+func (r *run) hasDirectory(name, partition string) bool {
+	machine, isKnown := r.machines.Load(name)
+	return isKnown && slices.Contains(machine.(*node).directories(), partition)
+}
+
+// mayLackRemoteMetadata reports whether a node, or one with a replica of __remote_log_metadata, has an outage.
+func (r *run) mayLackRemoteMetadata(reader string) bool {
+	isMetadata := func(dir string) bool { return strings.HasPrefix(dir, systemtopic.RemoteMetadata+"-") }
+	needed := []string{reader}
+	for name, machine := range r.machines.Range {
+		if slices.ContainsFunc(machine.(*node).directories(), isMetadata) {
+			needed = append(needed, name.(string))
+		}
+	}
+	outages := r.incidents.find(func(i *incident) bool {
+		// A node that has lost its disk had the replica when its incident began.
+		isNeeded := slices.ContainsFunc(needed, i.concerns) || slices.ContainsFunc(i.replicas, isMetadata)
+		return isNeeded && i.causes&byOutage != 0 && i.isPresent()
+	})
+	return outages != nil || slices.ContainsFunc(needed, r.wasFull)
 }
 
 // symptom is a kind of warning that some causes explain, or an error that they explain in a warning of any kind.

@@ -10,6 +10,7 @@ import (
 	"gregor/broker/internal/integrity/setaside"
 	"gregor/internal/problem"
 	"gregor/log/skipped"
+	"gregor/log/vfs/crashfs"
 )
 
 // newJudgedRun returns a run without nodes that has had some incidents. Its topic "a" has one partition.
@@ -43,6 +44,10 @@ func TestAWarningNeedsItsCauseOnItsNode(t *testing.T) {
 	healed := crash
 	healed.healed = time.Now().Add(-time.Second)
 	full := incident{causes: byFullDisk, node: "node1", injected: true}
+	fullCrash := crash
+	fullCrash.endedFull = true
+	other := incident{causes: byOutage, node: "node2", replicas: []string{"b-0"}}
+	holder := incident{causes: byOutage, node: "node2", replicas: []string{"__remote_log_metadata-0"}}
 	damage := incident{causes: byDamage, node: "node1", healed: time.Now().Add(-time.Minute)}
 	restart := healed
 	restart.ended = healed.healed
@@ -62,10 +67,12 @@ func TestAWarningNeedsItsCauseOnItsNode(t *testing.T) {
 		{"a loss in another topic", truncates + "__consumer_offsets-0", []incident{{causes: byLoss, topic: "a"}}, false},
 		{"a moved replica after a crash", moved, []incident{crash}, true},
 		{"a moved replica after an outage", moved, []incident{{causes: byOutage}}, false},
-		{"a log start after a crash on a full disk", lacks, []incident{crash, full}, true},
+		{"a log start after a crash on a full disk", lacks, []incident{fullCrash}, true},
+		{"a log start on a disk that has filled after a crash", lacks, []incident{crash, full}, false},
 		{"a log start after a crash", lacks, []incident{crash}, false},
 		{"a log start on a full disk", lacks, []incident{full}, false},
-		{"a scrub without its metadata", scrubbed + `__remote_log_metadata`, []incident{crash}, true},
+		{"a scrub without its metadata", scrubbed + `__remote_log_metadata`, []incident{holder}, true},
+		{"a scrub beside another outage", scrubbed + `__remote_log_metadata`, []incident{other}, false},
 		{"a scrub without its store", scrubbed + `refused`, []incident{crash}, false},
 	} {
 		if got := newJudgedRun(t, nil, c.had...).accepts(c.line); got != c.want {
@@ -99,16 +106,54 @@ func TestRecordsInTheCommitLogOutlastALogOnlyUntilAStart(t *testing.T) {
 	}
 }
 
-func TestOnlyAShortRetentionKeepsOvertakingAConsumer(t *testing.T) {
+func TestAConsumerIsOvertakenOnlyAtADeletedRecord(t *testing.T) {
 	const line = `msg="client keeps being refused" reason=offset_out_of_range topic=a client=a1.5`
 	for _, c := range []struct {
-		retention  string
-		slow, want bool
-	}{{"1000", false, true}, {"10000", false, false}, {"-1", true, false}} {
+		retention         string
+		trimmed, position int64
+		slow, want        bool
+	}{
+		{retention: "1000", want: true},
+		{retention: "1000", position: 2},
+		{retention: "10000"},
+		{retention: "-1", slow: true},
+		{retention: "-1", slow: true, trimmed: 1, want: true},
+		{retention: "-1", slow: true, trimmed: 1, position: 1},
+	} {
 		r := newJudgedRun(t, map[string]string{retentionMs: c.retention})
-		r.consumersByID.Store("a1.5", &consumer{topic: r.live[0], slow: c.slow})
+		h, sent := r.live[0].all[0], time.Now().Add(-time.Minute)
+		h.entries, h.trimRequested = []*entry{{sent: sent}, {offset: 1, sent: sent}}, c.trimmed
+		r.consumersByID.Store("a1.5", &consumer{topic: r.live[0], slow: c.slow, positions: map[int32]int64{0: c.position}})
 		if got := r.accepts(line); got != c.want {
 			t.Errorf("%+v: the refusal is explained: %t", c, got)
+		}
+	}
+}
+
+func TestALateResetIsExplainedOnlyWhereAndWhenItHappens(t *testing.T) {
+	const line = `msg="a job fails" on=node1 error="read tcp: connection reset by peer"`
+	for _, c := range []struct {
+		node string
+		ago  time.Duration
+		want bool
+	}{{"node1", 0, true}, {"node1", time.Minute, false}, {"node3", 0, false}} {
+		r := newJudgedRun(t, nil, incident{causes: byCrash, node: "node2", healed: time.Now().Add(-time.Hour)})
+		r.resetAt.Store(c.node, time.Now().Add(-c.ago))
+		if got := r.accepts(line); got != c.want {
+			t.Errorf("%+v: the warning is explained: %t", c, got)
+		}
+	}
+}
+
+func TestAMoveMissesOnlyAReplicaThatHasLeft(t *testing.T) {
+	const line = `msg="partition is not moved" on=node1 topic=a partition=0 error="no such partition: a-0"`
+	for dir, want := range map[string]bool{"/logs/a-0": false, "/logs/a-1": true} {
+		r := newJudgedRun(t, nil)
+		n := &node{logDirs: []string{"/logs"}, disk: &disk{stored: crashfs.New()}}
+		r.check(n.disk.stored.MkdirAll(dir))
+		r.machines.Store("node1", n)
+		if got := r.accepts(line); got != want {
+			t.Errorf("with %s, the warning is explained: %t, want %t", dir, got, want)
 		}
 	}
 }
