@@ -163,16 +163,27 @@ func (r *run) disturb(losesWrites bool) {
 	r.losesWrites = r.losesWrites || losesWrites
 	r.availability.suspend()
 	for _, t := range r.live {
-		// The permission counts, because a new leader may warn before a failing controller has logged its election.
-		if t.allowed.permitsUncleanElections() || (r.losesWrites && t.allowed.isUnsynced()) {
+		if t.allowed.permitsUncleanElections() {
+			r.permitElection(t.name)
+		}
+		if r.losesWrites && t.allowed.isUnsynced() {
 			r.allowLoss(t.name)
 		}
 	}
 }
 
-// allowLoss notes that a topic may lose records in this round, or every topic for "".
+// allowLoss precedes a fault that may take records from a topic in this round, or from every topic for "".
 func (r *run) allowLoss(topic string) {
+	r.noteLoss(topic)
+	r.forgetResponses()
+}
+
+func (r *run) noteLoss(topic string) {
 	r.incidents.add(&incident{causes: byLoss, topic: topic, ended: time.Now()})
+}
+
+// forgetResponses holds no response to earlier ones, until the cluster is whole again.
+func (r *run) forgetResponses() {
 	r.mayGoBack.Store(true)
 	r.responses.Forget()
 }
@@ -182,6 +193,7 @@ func (r *run) becomeCalm() {
 	r.destroyed, r.outageBesideDestruction = false, false
 	r.disaster = 0
 	r.healIncidents()
+	r.judgeEarlyWarnings()
 }
 
 // isCalm reports whether all faults and their effects are over.
@@ -260,6 +272,7 @@ func (r *run) isFull() bool {
 // checkRound requires that the cluster recovers from a round, with all records that it must keep.
 func (r *run) checkRound() {
 	r.awaitRepair()
+	r.await(ErrUnavailable, "reading the states of the partitions", promisedWait, r.findElections)
 	r.responses.Rejoin()
 	if r.mayGoBack.Swap(false) {
 		r.responses.Forget()

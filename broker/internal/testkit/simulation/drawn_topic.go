@@ -101,6 +101,9 @@ func (r *run) createDrawn(d topicDraw) {
 
 // retire stops the clients of a topic that is about to be deleted.
 func (r *run) retire(t *drawnTopic) {
+	if r.awaitsElection(t.name) {
+		r.noteLoss(t.name) // the metadata will no longer tell whether it has had one
+	}
 	t.stopClients()
 	r.mu.Lock()
 	r.live = slices.DeleteFunc(r.live, func(other *drawnTopic) bool { return other == t })

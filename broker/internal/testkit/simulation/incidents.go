@@ -40,7 +40,9 @@ const (
 	byStore
 	byDNS
 	byClock
-	// byLoss is a loss of records that the settings or the operator permit.
+	// byPermission is a setting or a request that permits an unclean election during faults.
+	byPermission
+	// byLoss is what can lose records: such an election, a fault under a topic without syncs, or a disaster.
 	byLoss
 	// byDisaster is a restore or the recovery of a quorum, which concerns every partition.
 	byDisaster
@@ -53,7 +55,7 @@ const (
 type incident struct {
 	causes cause
 	node   string // empty if it concerns all
-	topic  string // of a loss; empty if it concerns all
+	topic  string // of a permission or a loss; empty if it concerns all
 	// replicas has the names of the directories that the node had.
 	replicas []string
 	// syncedEnds has, for the end of a process, the offset up to which each replica of a drawn topic was synced.
@@ -67,6 +69,11 @@ type incident struct {
 }
 
 func (i *incident) concerns(node string) bool { return i.node == "" || i.node == node }
+
+// concernsTopic takes "" for any topic.
+func (i *incident) concernsTopic(topic string) bool {
+	return topic == "" || i.topic == "" || i.topic == topic
+}
 
 // isOpen reports whether the checks of its round are still to come. Damage stays open until it is repaired.
 func (i *incident) isOpen() bool { return i.healed.IsZero() }
@@ -147,11 +154,9 @@ func (r *run) expect(causes cause) {
 	r.incidents.add(&incident{causes: causes, ended: time.Now()})
 }
 
-// mayLose reports whether a topic may lose records now, or any topic for "".
-func (l *incidents) mayLose(topic string) bool {
-	return l.find(func(i *incident) bool {
-		return i.causes&byLoss != 0 && i.isPresent() && (topic == "" || i.topic == "" || i.topic == topic)
-	}) != nil
+// presentIn reports whether one of some causes has an effect on a topic now, or on any topic for "".
+func (l *incidents) presentIn(causes cause, topic string) bool {
+	return l.find(func(i *incident) bool { return i.causes&causes != 0 && i.isPresent() && i.concernsTopic(topic) }) != nil
 }
 
 // expectOn is expect for a node that a fault hits besides its victim.

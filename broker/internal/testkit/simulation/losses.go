@@ -6,7 +6,6 @@ import (
 	"math"
 	"slices"
 	"strconv"
-	"strings"
 	"time"
 
 	"gregor/broker/internal/replication/lostend"
@@ -17,13 +16,9 @@ import (
 // settleTime is how long a node must have run without a fault before its cluster must count on it.
 const settleTime = 10 * time.Second
 
-var (
-	// ErrNeedlessGap is the violation of skipped offsets, or of a report of lost records, in a partition to which
-	// nothing has happened that can lose records.
-	ErrNeedlessGap = errors.New("a gap or a report of lost records without a cause")
-	// ErrNeedlessElection is the violation of an unclean election where a clean one was possible.
-	ErrNeedlessElection = errors.New("an unclean election without a cause")
-)
+// ErrNeedlessGap is the violation of skipped offsets, or of a report of lost records, in a partition to which nothing
+// has happened that can lose records.
+var ErrNeedlessGap = errors.New("a gap or a report of lost records without a cause")
 
 // setbacks is what has happened to a partition that can lose records. The lock of its history guards it.
 type setbacks struct {
@@ -32,6 +27,8 @@ type setbacks struct {
 	requested, elected bool
 	elections          int
 	lastElection       time.Time
+	// uncleanEpoch is the leader epoch of the last unclean election that is known.
+	uncleanEpoch int32
 	// inRound has the causes of a loss that the last audit has found, and inRun those of all audits.
 	inRound, inRun risk
 	// safeBelow is the offset below which the causes in inRound can have taken no record.
@@ -60,60 +57,6 @@ func (r *run) historyOf(partition string) *history {
 		return all[i]
 	}
 	return nil
-}
-
-// checkElection notes the unclean election that a controller logs, and requires that it had no better choice. One that
-// is not confirmed may be the attempt of a controller that was replaced, and is only noted.
-func (r *run) checkElection(w warning, confirmed bool) error {
-	h := r.historyOf(w.partition())
-	if h == nil {
-		return nil
-	}
-	h.mu.Lock()
-	h.setbacks.elected = true
-	h.setbacks.elections++
-	h.setbacks.lastElection = time.Now()
-	requested := h.setbacks.requested
-	h.mu.Unlock()
-	if !confirmed {
-		return nil
-	}
-	if !requested && !h.allowed.permitsUncleanElections() {
-		return fmt.Errorf("%w: nobody has permitted one for %s", ErrNeedlessElection, h.name)
-	}
-	members, hasChanged := w["isr before"]
-	if !hasChanged {
-		members = w["isr"]
-	}
-	for id := range strings.FieldsSeq(strings.Trim(members, "[]") + " " + strings.Trim(w["elr before"], "[]")) {
-		member := "node" + id
-		// The new leader has evidently been running, and has been reached.
-		isThere := id == w["leader"] || (r.hasSettled(member) && r.hasSettled(w["on"]))
-		if isThere && r.couldLead(member, h) && !r.journal.excuses(requestedElection, requested) {
-			return fmt.Errorf("%w: %s was in the ISR or ELR of %s, was running, and had all its records",
-				ErrNeedlessElection, member, h.name)
-		}
-	}
-	return nil
-}
-
-// hasSettled reports whether a node has been running without a fault for settleTime.
-func (r *run) hasSettled(node string) bool {
-	since := time.Now().Add(-settleTime)
-	return r.incidents.find(func(i *incident) bool { return i.node == node && i.lastedInto(since) }) == nil
-}
-
-// couldLead reports whether nothing has harmed the log of a replica, or has kept the controller from asking about it.
-func (r *run) couldLead(node string, h *history) bool {
-	harmful := byDiskError | byFullDisk
-	if h.allowed.isUnsynced() {
-		harmful |= byPowerCut
-	}
-	since := time.Now().Add(-settleTime)
-	hindrances := r.incidents.find(func(i *incident) bool {
-		return i.causes&(byStall|byLink|byDNS) != 0 && i.lastedInto(since)
-	})
-	return hindrances == nil && r.causesOn(node)&harmful == 0 && !r.incidents.ever(byDamage, node)
 }
 
 // requireResumedSyncs is called between rounds. It ends the allowance of the topics whose flush.messages is 1 again,

@@ -343,7 +343,7 @@ func (r *run) electForOffline() {
 	for _, h := range r.histories() {
 		if d := describe(m, h.partition); d.Leader < 0 && len(d.Replicas) > 1 {
 			r.journal.printf("request an unclean election for %s", h.name)
-			r.allowLoss(h.topic)
+			r.permitElection(h.topic)
 			h.requestElection()
 			r.elect(h, uncleanLeader)
 		}

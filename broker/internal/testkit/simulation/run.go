@@ -183,6 +183,8 @@ type run struct {
 	lossReports     sync.Map // has the reports of lost records that have been judged
 	// haltedAt has when a full disk has last made a node ask for a restart, by its name.
 	haltedAt sync.Map
+	// earlyWarnings has each earlyWarning of this round as a key.
+	earlyWarnings sync.Map
 	// resetAt has when each node has last found a connection reset.
 	resetAt sync.Map
 

@@ -121,7 +121,11 @@ func (r *run) checkWarning(line string) {
 	if w.is("logs cannot be compacted") && w.failsWith(waitsForRoom) && !r.check(r.checkWaitForRoom(w)) {
 		return
 	}
-	if !r.isSymptom(w) && !r.isExcused(w) {
+	switch {
+	case r.isSymptom(w, r.incidents.presentIn(byLoss, w.topic())), r.isExcused(w):
+	case r.awaitsElection(w.topic()) && r.isSymptom(w, true):
+		r.earlyWarnings.Store(earlyWarning{w.topic(), strings.TrimSpace(line)}, true)
+	default:
 		r.failf("%w: %s", ErrUnexplainedWarning, strings.TrimSpace(line))
 	}
 }
@@ -150,11 +154,11 @@ func (r *run) actOn(w warning) {
 	}
 }
 
-// isSymptom reports whether the table of symptoms explains a warning.
-func (r *run) isSymptom(w warning) bool {
-	here, anywhere := r.causesOn(w["on"]), r.causesOn("")
-	if !r.incidents.mayLose(w.topic()) {
-		here &^= byLoss
+// isSymptom reports whether the table of symptoms explains a warning, with or without a loss in its topic.
+func (r *run) isSymptom(w warning, afterLoss bool) bool {
+	here, anywhere := r.causesOn(w["on"])&^byLoss, r.causesOn("")
+	if afterLoss {
+		here |= byLoss
 	}
 	if w.is("segment is damaged", "replica is damaged", "topic id is damaged") {
 		return false // whatever its error is, only damage explains it

@@ -3,6 +3,7 @@
 package simulation
 
 import (
+	"context"
 	"errors"
 	"testing"
 	"time"
@@ -178,6 +179,23 @@ func TestAnUncleanElectionNeedsACause(t *testing.T) {
 		err := newJudgedRun(t, c.settings, c.had...).checkElection(parseWarning(line+c.before), true)
 		if !errors.Is(err, c.want) {
 			t.Errorf("%s: got %v, want %v", c.name, err, c.want)
+		}
+	}
+}
+
+func TestAWarningOfALossNeedsAnElectionByTheEndOfItsRound(t *testing.T) {
+	const (
+		truncates = `msg="truncating committed records" on=node1 partition=a-0`
+		elects    = `msg="unclean leader election may have been stored" on=node2 partition=0 topic=`
+	)
+	for elected, want := range map[string]error{"a": nil, "b": ErrUnexplainedWarning, "": ErrUnexplainedWarning} {
+		r := newJudgedRun(t, nil, incident{causes: byPermission, topic: "a"}, incident{causes: byPermission, topic: "b"})
+		if !r.accepts(truncates) || (elected != "" && !r.accepts(elects+elected)) {
+			t.Fatalf("the round fails before its end: %v", context.Cause(r.ctx))
+		}
+		r.judgeEarlyWarnings()
+		if err := context.Cause(r.ctx); !errors.Is(err, want) {
+			t.Errorf("after an election in %q: got %v, want %v", elected, err, want)
 		}
 	}
 }

@@ -193,7 +193,7 @@ func (w *writer) deliver(stop context.Context, burst ...*pending) {
 			return
 		}
 		isOutOfOrder := errors.Is(err, kerr.OutOfOrderSequenceNumber)
-		hasGap := isOutOfOrder && (w.run.incidents.mayLose(w.history.topic) || w.isForgotten(err))
+		hasGap := isOutOfOrder && (w.run.incidents.presentIn(byLoss, w.history.topic) || w.isForgotten(err))
 		if w.open != nil && (hasGap || isFenced(err)) {
 			w.producer = nil
 			return
