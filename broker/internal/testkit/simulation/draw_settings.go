@@ -18,6 +18,7 @@ const (
 	deliverTo       = topickey.DeliverTo
 	deliverAfter    = topickey.DeliverAfterMs
 	flushMessages   = "flush.messages"
+	minISR          = "min.insync.replicas"
 	retentionBytes  = "retention.bytes"
 	retentionMs     = "retention.ms"
 	segmentBytes    = "segment.bytes"
@@ -219,7 +220,7 @@ func (d *draw) drawBrokerSettings(random *rand.Rand) {
 }
 
 func (d *draw) drawTopicSettings(random *rand.Rand, name string, replicas int) map[string]string {
-	settings := map[string]string{"min.insync.replicas": fmt.Sprint(min(replicas, oneOf(random, 1, 1, 2, 2, 3)))}
+	settings := map[string]string{minISR: fmt.Sprint(min(replicas, oneOf(random, 1, 1, 2, 2, 3)))}
 	switch {
 	case d.has(compaction) && random.IntN(3) > 0:
 		settings[cleanupPolicy] = oneOf(random, "compact", bothPolicies)

@@ -192,6 +192,7 @@ func (r *run) becomeCalm() {
 	r.disturbed, r.losesWrites = false, false
 	r.destroyed, r.outageBesideDestruction = false, false
 	r.disaster = 0
+	r.recoveryLacksRoom.Store(false)
 	r.healIncidents()
 	r.judgeEarlyWarnings()
 }
@@ -229,7 +230,7 @@ func (r *run) awaitRepair() {
 	r.await(ErrNotRepaired, "becoming whole", roomWait+replaceAfter+recoveryTime, func() error {
 		full := time.Since(enlarged) > measureTime && r.isStillFull()
 		mayLackRoom := r.moved && time.Since(began) > roomWait
-		copyLacksRoom := time.Since(began) > roomWait && r.journal.hasLine("its log cannot be opened", "the copy needs")
+		copyLacksRoom := time.Since(began) > roomWait && r.recoveryLacksRoom.Load()
 		if r.draw.isTight() && (full || mayLackRoom || copyLacksRoom) && time.Since(enlarged) > measureTime {
 			enlarged = time.Now()
 			r.journal.printf("enlarge the disks to %d MiB", r.space.size.Add(r.draw.diskSize/2)>>20)

@@ -17,7 +17,7 @@ var ErrNeedlessElection = errors.New("an unclean election without a cause")
 // before a failing controller has logged its election.
 type earlyWarning struct{ topic, line string }
 
-// permitElection notes that a partition of a topic may get an unclean election in this round. That explains no loss yet.
+// permitElection notes that a topic may have an unclean election in this round. That explains no loss yet.
 func (r *run) permitElection(topic string) {
 	r.incidents.add(&incident{causes: byPermission, topic: topic, ended: time.Now()})
 	r.forgetResponses()

@@ -4,6 +4,7 @@ import (
 	"errors"
 	"os"
 	"slices"
+	"strconv"
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kmsg"
@@ -138,12 +139,19 @@ func (r *run) unregister(n *node) {
 	})
 }
 
+// sparesNoReplica reports whether a topic has several replicas, and a min.insync.replicas that needs them all.
+func (d *draw) sparesNoReplica(topic string) bool {
+	return slices.ContainsFunc(d.topics, func(t topicDraw) bool {
+		return t.name == topic && t.replicas > 1 && t.settings[minISR] == strconv.Itoa(t.replicas)
+	})
+}
+
 // lowerMinISR lets a damaged replica leave the ISR to be rebuilt, as its broker asks. Any goroutine may call it.
 func (r *run) lowerMinISR(topic string) {
 	s := r.client.newSession(0)
 	defer s.close()
 	r.journal.printf("set min.insync.replicas=1 on %s", topic)
-	req := kafkatest.IncrementalAlterRequest(kmsg.ConfigResourceTypeTopic, topic, kafkatest.Set("min.insync.replicas", "1"))
+	req := kafkatest.IncrementalAlterRequest(kmsg.ConfigResourceTypeTopic, topic, kafkatest.Set(minISR, "1"))
 	for r.sleep(time.Second) {
 		resp, err := ask[*kmsg.IncrementalAlterConfigsResponse](r.ctx, s, s.anyNode(), operatorTimeout, req)
 		if err == nil && alterCode(resp) == 0 {

@@ -6,12 +6,12 @@ import (
 	"fmt"
 	"math"
 	"path/filepath"
-	"regexp"
 	"slices"
 	"strings"
 	"time"
 
 	"gregor/internal/problem"
+	"gregor/internal/problem/advice"
 	"gregor/internal/protocol"
 	"gregor/internal/testkit/readertest"
 )
@@ -44,18 +44,29 @@ func (r *run) problems() (problem.List, error) {
 	return problems, err
 }
 
+// isReplacementWaitingFor reports whether health offers a command to unblock the replacement of a lost node.
+func (r *run) isReplacementWaitingFor(command advice.Line) bool {
+	problems, _ := r.problems() // the caller tries again
+	return slices.ContainsFunc(problems, func(p problem.Problem) bool {
+		return p.Kind == problem.ReplacementBlocked && p.Text().Offers(command)
+	})
+}
+
 // reopenDrained lets automatic moves use the brokers that the operator has emptied, if health asks for that.
 func (r *run) reopenDrained() {
-	problems, _ := r.problems() // the caller tries again
+	var moves protocol.AutomaticMoves
+	if r.question(string(protocol.DescribeMoves), struct{}{}, &moves) != nil {
+		return // the caller tries again
+	}
 	var order protocol.MoveOrder
-	for _, p := range problems {
-		for _, n := range r.nodes {
-			if regexp.MustCompile(fmt.Sprintf(`cluster maintenance[ \d]* %d\b[ \d]* --end`, n.id)).MatchString(p.String()) {
-				order.End = append(order.End, n.id)
-			}
+	var args []any
+	for _, id := range moves.Drained {
+		if r.node(id) != nil {
+			order.End = append(order.End, id)
+			args = append(args, id)
 		}
 	}
-	if order.End == nil {
+	if order.End == nil || !r.isReplacementWaitingFor(advice.Command("cluster maintenance", append(args, "--end")...)) {
 		return
 	}
 	r.journal.printf("let automatic moves use the brokers %v", order.End)

@@ -156,7 +156,9 @@ func (r *run) expect(causes cause) {
 
 // presentIn reports whether one of some causes has an effect on a topic now, or on any topic for "".
 func (l *incidents) presentIn(causes cause, topic string) bool {
-	return l.find(func(i *incident) bool { return i.causes&causes != 0 && i.isPresent() && i.concernsTopic(topic) }) != nil
+	return l.find(func(i *incident) bool {
+		return i.causes&causes != 0 && i.isPresent() && i.concernsTopic(topic)
+	}) != nil
 }
 
 // expectOn is expect for a node that a fault hits besides its victim.

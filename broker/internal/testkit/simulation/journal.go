@@ -5,7 +5,6 @@ import (
 	"fmt"
 	"io"
 	"log/slog"
-	"strings"
 	"sync"
 	"sync/atomic"
 	"time"
@@ -43,16 +42,6 @@ func (j *journal) watchWarnings(onWarning func(line string)) {
 	j.mu.Lock()
 	defer j.mu.Unlock()
 	j.onWarning = onWarning
-}
-
-// hasLine reports whether a line has both texts.
-func (j *journal) hasLine(first, second string) bool {
-	for line := range strings.Lines(j.String()) {
-		if strings.Contains(line, first) && strings.Contains(line, second) {
-			return true
-		}
-	}
-	return false
 }
 
 func (j *journal) add(line []byte) (int, error) {

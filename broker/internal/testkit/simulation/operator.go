@@ -5,14 +5,13 @@ import (
 	"fmt"
 	"math"
 	"slices"
-	"strings"
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"gregor/broker/internal/testkit/kafkatest"
-	"gregor/internal/problem"
+	"gregor/internal/problem/advice"
 )
 
 const (
@@ -249,9 +248,7 @@ func (r *run) movePartition(t *drawnTopic) {
 // redirectHeldUpMoves gives another target to each move that waits for a lost node, if health says that one does.
 // Automatic moves leave an operator's reassignment alone.
 func (r *run) redirectHeldUpMoves() {
-	problems, _ := r.problems() // the caller tries again
-	isHeldUp := func(p problem.Problem) bool { return strings.Contains(p.String(), "an operator's reassignment of") }
-	if !slices.ContainsFunc(problems, isHeldUp) {
+	if !r.isReplacementWaitingFor(advice.Command("cluster cancel")) {
 		return
 	}
 	req := kmsg.NewPtrListPartitionReassignmentsRequest()

@@ -185,6 +185,8 @@ type run struct {
 	haltedAt sync.Map
 	// earlyWarnings has each earlyWarning of this round as a key.
 	earlyWarnings sync.Map
+	// recoveryLacksRoom says that in this round a log has not opened on a full disk.
+	recoveryLacksRoom atomic.Bool
 	// resetAt has when each node has last found a connection reset.
 	resetAt sync.Map
 

@@ -140,16 +140,15 @@ func (r *run) actOn(w warning) {
 		"directory of an earlier topic of the same name is set aside", "copy of a partition is set aside",
 		"directory has the name of a deleted topic", "removing a segment from the log", "segments below a log start"):
 		r.setAsideAt.Store(w["on"], time.Now())
-	case w.is("this node serves nothing") && w.failsWith("free some disk space, and restart the node"):
+	case w.is("this node serves nothing") && w.failsWith(syscall.ENOSPC.Error()):
 		r.haltedAt.Store(w["on"], time.Now())
 	case w.is(refusedClient):
 		r.refusals.Store(w["reason"], true)
-	case w.is("segment is damaged", "replica is damaged"):
-		// Only a drawn topic can have a minimum as high as its replicas.
-		topic := w.topic()
-		asks := strings.Contains(w["msg"]+w["error"]+w["fix"], "the partition has too few replicas for that")
-		if r.drawnReplicas[topic] > 0 && asks {
-			go r.lowerMinISR(topic)
+	case w.is("partition is offline: its log cannot be opened") && w.failsWith(syscall.ENOSPC.Error()):
+		r.recoveryLacksRoom.Store(true)
+	case w.is("segment is damaged, and it cannot be repaired in place", "replica is damaged, but"):
+		if r.draw.sparesNoReplica(w.topic()) {
+			go r.lowerMinISR(w.topic())
 		}
 	}
 }

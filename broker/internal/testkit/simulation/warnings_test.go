@@ -124,7 +124,8 @@ func TestAConsumerIsOvertakenOnlyAtADeletedRecord(t *testing.T) {
 		r := newJudgedRun(t, map[string]string{retentionMs: c.retention})
 		h, sent := r.live[0].all[0], time.Now().Add(-time.Minute)
 		h.entries, h.trimRequested = []*entry{{sent: sent}, {offset: 1, sent: sent}}, c.trimmed
-		r.consumersByID.Store("a1.5", &consumer{topic: r.live[0], slow: c.slow, positions: map[int32]int64{0: c.position}})
+		reader := &consumer{topic: r.live[0], slow: c.slow, positions: map[int32]int64{0: c.position}}
+		r.consumersByID.Store("a1.5", reader)
 		if got := r.accepts(line); got != c.want {
 			t.Errorf("%+v: the refusal is explained: %t", c, got)
 		}
