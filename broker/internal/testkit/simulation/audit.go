@@ -48,22 +48,32 @@ type sighting struct {
 	epoch  int32
 }
 
-// decode verifies the batches of a reading, and returns where it has each record. h.mu must be held.
-func (h *history) decode(r reading) (map[*entry][]sighting, error) {
-	seen := map[*entry][]sighting{}
+// eachBatch verifies the batches of a log, and calls visit with a reader for the records of each.
+func eachBatch(log []byte, visit func(batch.Header, *batch.Reader) error) error {
 	var reader batch.Reader
-	for log := r.batches; len(log) > 0; {
+	for len(log) > 0 {
 		header, err := batch.ReadHeader(log)
 		if err != nil {
-			return nil, err
+			return err
 		}
 		b := log[:min(header.Size(), len(log))]
 		log = log[len(b):]
-		if err := errors.Join(batch.Verify(b), reader.Reset(b, 0), h.checkBatch(header)); err != nil {
-			return nil, err
+		if err := errors.Join(batch.Verify(b), reader.Reset(b, 0)); err != nil {
+			return err
 		}
-		if header.Control() {
-			continue
+		if err := errors.Join(visit(header, &reader), reader.Err()); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// decode verifies the batches of a reading, and returns where it has each record. h.mu must be held.
+func (h *history) decode(r reading) (map[*entry][]sighting, error) {
+	seen := map[*entry][]sighting{}
+	err := eachBatch(r.batches, func(header batch.Header, reader *batch.Reader) error {
+		if err := h.checkBatch(header); err != nil || header.Control() {
+			return err
 		}
 		for record := (batch.Record{}); reader.Next(&record); {
 			name, _ := record.Headers.Lookup(nameHeader)
@@ -72,15 +82,16 @@ func (h *history) decode(r reading) (map[*entry][]sighting, error) {
 				err = h.checkOffset(e, record.Offset)
 			}
 			if err != nil {
-				return nil, err
+				return err
 			}
 			if record.Offset >= r.from {
 				seen[e] = append(seen[e], sighting{record.Offset, header.LeaderEpoch})
 			}
 		}
-		if err := reader.Err(); err != nil {
-			return nil, err
-		}
+		return nil
+	})
+	if err != nil {
+		return nil, err
 	}
 	return seen, nil
 }

@@ -85,35 +85,22 @@ func (r *run) storesOutcome(producerID int64, epoch int16) (bool, error) {
 }
 
 // hasOutcome searches batches of __transaction_state. In version 2, the end of a transaction has the next epoch.
-func hasOutcome(states []byte, producerID int64, epoch int16) (bool, error) {
-	var reader batch.Reader
-	for len(states) > 0 {
-		header, err := batch.ReadHeader(states)
-		if err != nil {
-			return false, err
-		}
-		if err := reader.Reset(states[:header.Size()], 0); err != nil {
-			return false, err
-		}
-		states = states[header.Size():]
-		for record := (batch.Record{}); reader.Next(&record); {
+func hasOutcome(states []byte, producerID int64, epoch int16) (found bool, err error) {
+	err = eachBatch(states, func(_ batch.Header, reader *batch.Reader) error {
+		for record := (batch.Record{}); !found && reader.Next(&record); {
 			if record.Value == nil {
 				continue
 			}
 			var v kmsg.TxnMetadataValue
 			if err := v.ReadFrom(record.Value); err != nil {
-				return false, err
+				return err
 			}
 			isDecided := v.State >= kmsg.TransactionStatePrepareCommit && v.State <= kmsg.TransactionStateCompleteAbort
-			if isDecided && v.ProducerID == producerID && v.ProducerEpoch == epoch+1 {
-				return true, nil
-			}
+			found = isDecided && v.ProducerID == producerID && v.ProducerEpoch == epoch+1
 		}
-		if err := reader.Err(); err != nil {
-			return false, err
-		}
-	}
-	return false, nil
+		return nil
+	})
+	return found, err
 }
 
 // writeMarker does what gregor cluster txn commit or abort does, with the outcome that the writer knows.

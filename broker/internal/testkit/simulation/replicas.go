@@ -154,20 +154,7 @@ func isCompacted(topic string) bool {
 func committedRecords(log []byte) (committed []record, err error) {
 	const commitMarkerKey = "\x00\x00\x00\x01"
 	var open []record
-	var reader batch.Reader
-	for len(log) > 0 {
-		header, err := batch.ReadHeader(log)
-		if err != nil {
-			return nil, err
-		}
-		b := log[:min(header.Size(), len(log))]
-		log = log[len(b):]
-		if err := batch.Verify(b); err != nil {
-			return nil, err
-		}
-		if err := reader.Reset(b, 0); err != nil {
-			return nil, err
-		}
+	err = eachBatch(log, func(header batch.Header, reader *batch.Reader) error {
 		for next := (batch.Record{}); reader.Next(&next); {
 			switch found := (record{string(next.Key), string(next.Value)}); {
 			case header.Control() && found.key == commitMarkerKey:
@@ -181,9 +168,7 @@ func committedRecords(log []byte) (committed []record, err error) {
 				committed = append(committed, found)
 			}
 		}
-		if err := reader.Err(); err != nil {
-			return nil, err
-		}
-	}
-	return committed, nil
+		return nil
+	})
+	return committed, err
 }
