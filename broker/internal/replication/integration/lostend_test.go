@@ -7,6 +7,7 @@ import (
 	"path/filepath"
 	"slices"
 	"strings"
+	"syscall"
 	"testing"
 
 	"github.com/twmb/franz-go/pkg/kerr"
@@ -27,6 +28,8 @@ import (
 	"gregor/internal/testkit/waittest"
 	"gregor/log/batch"
 	"gregor/log/skipped"
+	"gregor/log/vfs"
+	"gregor/log/vfs/faultfs"
 )
 
 const (
@@ -237,6 +240,32 @@ func TestTrimOutlastsAnUncleanElection(t *testing.T) {
 			wantEvents(leader, c.start, c.want...)
 		})
 	}
+}
+
+func TestReplicaLeadsAlthoughItCannotReadTheEndOfARepeatedTrim(t *testing.T) {
+	brokertest.Run(t, func(t testing.TB) {
+		cluster := startLossCluster(t, []int32{1, 2}, "segment.bytes", "150") // room for a gap and one record
+		cluster.write("a")
+		cluster.Brokers[2].Stop()
+		cluster.WaitForISR(events, 0, 1)
+		cluster.replaceLeader(1, 2)
+		cluster.write("in the gap's file")
+		start := cluster.write("kept")
+		cluster.Start(1)
+		cluster.WaitForISR(events, 0, 1, 2)
+		cluster.Brokers[1].Stop()
+		leader := cluster.WaitForISR(events, 0, 2)
+		r := kafkatest.Do[*kmsg.DeleteRecordsResponse](leader.Dial(), 2, kafkatest.DeleteRecordsRequest(events, 0, start))
+		kafkatest.WantCode(t, "trimming", r.Topics[0].Partitions[0].ErrorCode, nil)
+
+		disk := faultfs.New(vfs.OS())
+		disk.Add(faultfs.Rule{Kind: faultfs.Read, Path: events + "-0/00000000000000000001.log", Err: syscall.EIO})
+		cluster.Configs[1].FS = disk
+		leader = cluster.replaceLeader(2, 1)
+		cluster.write("new")
+		kafkatest.WantCode(t, "fetching", leader.Dial().Fetch(events, 0, start-1, 0).ErrorCode, kerr.OffsetOutOfRange)
+		wantEvents(leader, start, "kept", "new")
+	})
 }
 
 func TestLaterLeaderKeepsThePositionBeforeATrimmedGap(t *testing.T) {
