@@ -89,6 +89,8 @@ type failure struct {
 	age    time.Duration
 	stuck  bool
 	logged bool
+	// midTick is set from a start between two ticks until the next one, which may come at once and so does not count.
+	midTick bool
 }
 
 // lasting marks an error; see Lasting.
@@ -199,6 +201,9 @@ func (j *Job) failed(err error) {
 	level, logs := slog.LevelWarn, false
 	j.supervisor.update(j, func() {
 		f := &j.failure
+		if f.err == nil {
+			f.midTick = len(j.supervisor.active) > 0
+		}
 		f.err = err
 		// Only a failure after the grace period counts: the cause of an earlier one may be long gone.
 		f.stuck = f.stuck || lasts || f.age >= j.spec.Grace || f.age > 0 && isRefusal(err)

@@ -73,6 +73,22 @@ func TestOneOldFailureIsNoProblem(t *testing.T) {
 	})
 }
 
+func TestFailureJustBeforeATickGetsItsQuietTime(t *testing.T) {
+	run(t, func(f *fixture) {
+		const retry = 10 * time.Millisecond
+		defer f.job().Begin()() // other work keeps the timer running
+		time.Sleep(tickInterval - retry/2)
+		job := f.Job(Spec{Symptom: "markers wait", Quiet: time.Second})
+		began := time.Now()
+		for job.Report(errBroken); f.log.Len() == 0; job.Report(errBroken) {
+			time.Sleep(retry)
+		}
+		if took := time.Since(began); took < time.Second || took > time.Second+tickInterval {
+			f.t.Errorf("failures are logged after %v", took)
+		}
+	})
+}
+
 func TestLongAttemptIsAProblemOnlyWithoutProgress(t *testing.T) {
 	run(t, func(f *fixture) {
 		job := f.job()

@@ -88,9 +88,10 @@ func (s *Supervisor) Tick() {
 	hung := map[*Job]error{}
 	s.mu.Lock()
 	for j := range s.active {
-		if j.failure.err != nil {
+		if j.failure.err != nil && !j.failure.midTick {
 			j.failure.age += tickInterval
 		}
+		j.failure.midTick = false
 		j.silent.Add(int64(tickInterval))
 		if err := j.hung(); err != nil && s.mayLog(j.spec) {
 			hung[j] = err
