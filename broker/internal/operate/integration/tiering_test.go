@@ -1,16 +1,23 @@
 package integration_test
 
 import (
+	"context"
+	"errors"
 	"net/http"
 	"os"
 	"path/filepath"
 	"strings"
+	"sync/atomic"
 	"testing"
 
+	"gregor/broker"
 	"gregor/broker/internal/testkit/brokertest"
 	"gregor/broker/internal/testkit/kafkatest"
 	"gregor/broker/internal/testkit/tieredtest"
 	"gregor/broker/internal/testkit/webtest"
+	"gregor/broker/internal/tiered/owner"
+	"gregor/internal/meta"
+	"gregor/internal/problem"
 	"gregor/internal/testkit/waittest"
 )
 
@@ -48,6 +55,40 @@ func TestOutageOfTheRemoteStoreIsShown(t *testing.T) {
 	web = webtest.For(brokertest.Start(t, data, webtest.Settings()...))
 	waitFor("/", "has no remote store for 1 tiered topic")
 	waitFor("/topics/events/why", "What the remote store holds is unknown.")
+}
+
+// stalledTree fails its reads while stalled is set.
+type stalledTree struct {
+	meta.Tree
+	stalled atomic.Bool
+}
+
+func (s *stalledTree) Get(ctx context.Context, path string) ([]byte, int32, error) {
+	if s.stalled.Load() {
+		return nil, 0, errors.New("the disk is slow")
+	}
+	return s.Tree.Get(ctx, path)
+}
+
+func TestStalledMetadataIsNoOutageOfTheRemoteStore(t *testing.T) {
+	brokertest.Run(t, func(t testing.TB) {
+		b := brokertest.New(t, broker.Config{}, t.TempDir(), tieredtest.Settings(t.TempDir(), listenerKey, anyPort)...)
+		var tree stalledTree
+		tree.stalled.Store(true)
+		brokertest.Replace(b, func(c owner.Config) owner.Config {
+			tree.Tree = c.Tree
+			c.Tree, c.Empty = &tree, false
+			return c
+		})
+		b.MustStart()
+		b.AwaitStuck(problem.JobStalled, "has waited for the cluster's metadata")
+		b.AwaitUnstuck(problem.RemoteStoreUnavailable)
+		if !strings.Contains(b.Scrape(), "\ngregor_remote_store_up 1") {
+			t.Error("the metrics blame the store")
+		}
+		tree.stalled.Store(false)
+		b.AwaitUnstuck(problem.JobStalled)
+	})
 }
 
 func TestRemoteStoreOfACluster(t *testing.T) {

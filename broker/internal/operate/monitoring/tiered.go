@@ -1,9 +1,11 @@
 package monitoring
 
 import (
+	"errors"
 	"slices"
 	"strings"
 
+	"gregor/broker/internal/tiered/owner"
 	"gregor/broker/internal/tiered/remotelog"
 )
 
@@ -21,7 +23,9 @@ func writeTiered(p *page, r *remotelog.Reporter) {
 	}
 	_, outage := r.Store.Outage()
 	work, reads := r.Service.Totals(), r.Reader.Stats()
-	p.gauge("gregor_remote_store_up", "Whether the remote store responds and belongs to this cluster.").set(oneIf(outage == nil))
+	p.gauge("gregor_remote_store_up",
+		"0 if the remote store has failed the latest check or belongs to another cluster, otherwise 1.").
+		set(oneIf(outage == nil || errors.Is(outage, owner.ErrMetadata)))
 	p.counter("gregor_remote_copied_segments_total", "Segments copied to the remote store.").set(work.CopiedSegments)
 	p.counter("gregor_remote_copied_bytes_total", "Bytes copied to the remote store.").set(work.CopiedBytes)
 	p.counter("gregor_remote_copy_failures_total", "Failed attempts to copy a segment.").set(work.CopyFailures)

@@ -17,8 +17,8 @@ import (
 // errNoMarker is a wrong setting for a node that is new to the store, and an outage for one that has used it.
 var errNoMarker = errors.New("this is not the store that the cluster uses")
 
-// errMetadata marks a check that has failed in the cluster's metadata, and so says nothing about the store.
-var errMetadata = errors.New("the cluster's metadata, which says who owns the store, is unavailable")
+// ErrMetadata marks a check that has failed in the cluster's metadata, and so says nothing about the store.
+var ErrMetadata = errors.New("the cluster's metadata, which says who owns the store, is unavailable")
 
 // record is the content of Node.
 type record struct {
@@ -55,7 +55,7 @@ func (g *Guard) connect(ctx context.Context) (*record, error) {
 			return &r, nil
 		}
 		if !errors.Is(err, meta.ErrBadVersion) {
-			return nil, fmt.Errorf("%w: %w", errMetadata, err)
+			return nil, fmt.Errorf("%w: %w", ErrMetadata, err)
 		}
 		// A write that was sent twice conflicts with itself, so the marker may be the cluster's after all.
 		if now, _, err := g.readRecord(ctx); first && err == nil && now.Marker != "" && now.Marker != r.Marker {
@@ -66,7 +66,7 @@ func (g *Guard) connect(ctx context.Context) (*record, error) {
 
 func (g *Guard) readRecord(ctx context.Context) (r record, version int32, err error) {
 	if err := metatree.Sync(ctx, g.c.Tree); err != nil {
-		return r, 0, fmt.Errorf("%w: %w", errMetadata, err)
+		return r, 0, fmt.Errorf("%w: %w", ErrMetadata, err)
 	}
 	data, version, err := g.c.Tree.Get(ctx, Node)
 	if errors.Is(err, meta.ErrNoNode) {
@@ -78,7 +78,7 @@ func (g *Guard) readRecord(ctx context.Context) (r record, version int32, err er
 		err = json.Unmarshal(data, &r)
 	}
 	if err != nil {
-		return r, 0, fmt.Errorf("%w: reading %s: %w", errMetadata, Node, err)
+		return r, 0, fmt.Errorf("%w: reading %s: %w", ErrMetadata, Node, err)
 	}
 	if r.Seen == nil {
 		r.Seen = map[int32]string{}

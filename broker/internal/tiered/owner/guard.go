@@ -1,7 +1,6 @@
 package owner
 
 import (
-	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -124,7 +123,8 @@ func (g *Guard) Run(ctx context.Context) {
 	}
 }
 
-// Outage returns the error of the latest check, if it failed, and since when checks have been failing.
+// Outage returns the error of the latest check, if it failed, and since when checks have been failing in that place:
+// the metadata for an ErrMetadata, and otherwise the store.
 func (g *Guard) Outage() (since time.Time, err error) {
 	if o := g.outage.Load(); o != nil {
 		return o.since, o.err
@@ -181,26 +181,38 @@ func (g *Guard) checkedAfter(t time.Time) bool {
 
 func (g *Guard) record(err error) {
 	if err == nil {
-		if g.outage.Swap(nil) != nil {
+		switch before := g.outage.Swap(nil); {
+		case before == nil:
+		case errors.Is(before.err, ErrMetadata):
+			g.c.Logger.Info("tiered storage and the backup no longer wait for the metadata", "store", g.c.Location.String())
+		default:
 			g.c.Logger.Info("the remote store is available again", "store", g.c.Location.String())
 		}
 		return
 	}
-	since, _ := g.Outage()
-	before := g.outage.Swap(&outage{cmp.Or(since, time.Now()), err})
+	since, last := g.Outage()
+	if !failInSamePlace(err, last) {
+		since = time.Now()
+	}
+	before := g.outage.Swap(&outage{since, err})
 	switch {
 	case g.isMistake(err) && (before == nil || !g.isMistake(before.err)):
 		g.c.Logger.Error("the remote store refuses this broker; segments stay on the local disk",
 			"store", g.c.Location.String(), "error", err)
-	case before != nil && errors.Is(err, errMetadata) == errors.Is(before.err, errMetadata):
+	case before != nil && failInSamePlace(err, before.err):
 		// This cause has been logged.
-	case errors.Is(err, errMetadata):
+	case errors.Is(err, ErrMetadata):
 		g.c.Logger.Warn("tiered storage and the backup wait for the metadata; segments stay on the local disk",
 			"store", g.c.Location.String(), "error", err)
 	case !g.isMistake(err):
 		g.c.Logger.Warn("the remote store is unavailable; segments stay on the local disk",
 			"store", g.c.Location.String(), "error", err)
 	}
+}
+
+// failInSamePlace reports whether two checks have both failed in the metadata, or both in the store.
+func failInSamePlace(err, earlier error) bool {
+	return earlier != nil && errors.Is(err, ErrMetadata) == errors.Is(earlier, ErrMetadata)
 }
 
 func (g *Guard) verify(ctx context.Context) error {

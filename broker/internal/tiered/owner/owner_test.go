@@ -241,6 +241,15 @@ func TestWarningSaysWhetherTheMetadataOrTheStoreFails(t *testing.T) {
 	tree.stalled = false
 	store.SetFaults(nil)
 	must(t, g.Check(t.Context()))
+
+	start(t, c.node(1, store))
+	tree.stalled = true
+	wantWarning(ofMetadata, ofStore)
+	tree.stalled = false
+	must(t, g.Check(t.Context()))
+	if got := logged.String(); strings.Contains(got, "store is available again") || !strings.Contains(got, "no longer wait") {
+		t.Errorf("after the metadata has returned, the log has %q", got)
+	}
 }
 
 // backUp returns a cluster with a copy of the metadata of c.

@@ -7,6 +7,7 @@ import (
 	"slices"
 	"time"
 
+	"gregor/broker/internal/core/jobs"
 	"gregor/broker/internal/core/prose"
 	"gregor/broker/internal/replication/replica"
 	"gregor/broker/internal/tiered/owner"
@@ -144,6 +145,9 @@ func (r *Reporter) Problems() (problems []problem.Problem) {
 			"use it only for a drill, and restore without that flag to replace the cluster")
 	}
 	switch since, err := r.Store.Outage(); {
+	case errors.Is(err, owner.ErrMetadata):
+		warn(problem.JobStalled, fmt.Sprintf("has waited for the cluster's metadata for %s before it can use its remote "+
+			"store, and %s: %v", prose.Duration(time.Since(since)), total.Backlog(), err), jobs.FixMetadata)
 	case err != nil:
 		warn(problem.RemoteStoreUnavailable, fmt.Sprintf("has been without its remote store for %s, and %s: %v",
 			prose.Duration(time.Since(since)), total.Backlog(), err), "")
