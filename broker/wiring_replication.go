@@ -49,6 +49,7 @@ func (b *instance) startReplication(_ context.Context, s *services) error {
 	s.replication.repairer = repairer
 	s.storage.scrubber.Rebuild = repairer.Rebuild
 	s.storage.files.Rebuild = repairer.Rebuild
+	b.checks.Add(repairer.Problems)
 	s.controlPlane.member = b.newMember(session, fence, active, repairer, s)
 	b.onStop(s.controlPlane.member.Leave, repairer.Stop)
 	s.replication.fetchers = b.startFetchers(fence, repairer, s)

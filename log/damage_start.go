@@ -134,6 +134,14 @@ func (l *Log) CompareStart(start, end int64) (proven bool) {
 	return true
 }
 
+// NoteDeletedBelow says that the partition keeps no record below an offset. A log that lacks only such records lacks
+// nothing, and its start is proven. CompareStart cannot conclude that from one replica of several. It does no I/O.
+func (l *Log) NoteDeletedBelow(offset int64) {
+	if u := l.doubtedStart(); u != nil && u.lacking != nil && offset >= u.offset {
+		l.damage.unproven.CompareAndSwap(u, nil)
+	}
+}
+
 // SettleStart accepts a log start that no other replica can confirm. If that start would delete segments, it is
 // lowered. It does no I/O.
 func (l *Log) SettleStart() {

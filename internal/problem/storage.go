@@ -108,9 +108,10 @@ var (
 		Name: "disputed_records", Impact: ClientsFail, Page: "reference/damage.md#two-histories", Strict: true,
 	}
 
-	// UnprovenLogStart means that nothing proves that older records were deleted on purpose, so new replicas wait.
+	// UnprovenLogStart means that nothing proves that older records were deleted on purpose, so a copy of a replica
+	// waits.
 	// Symptom: records.
-	// Fix: start the named brokers.
+	// Fix: do what the problem says.
 	UnprovenLogStart = Kind{
 		Name: "unproven_log_start", Impact: AtRisk, Strict: true,
 		Page: "reference/damage.md#what-a-start-cannot-notice",

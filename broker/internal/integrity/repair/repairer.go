@@ -14,6 +14,7 @@ import (
 	"gregor/broker/internal/integrity/ledger"
 	"gregor/broker/internal/replication/election"
 	"gregor/broker/internal/replication/replica"
+	"gregor/internal/problem"
 	"gregor/internal/problem/advice"
 	"gregor/log"
 	"gregor/log/logdir"
@@ -53,6 +54,7 @@ type Repairer struct {
 	mu       sync.Mutex
 	reported map[*replica.Partition]error   // see Rebuild
 	awaited  map[logdir.TopicPartition]bool // see isAwaited
+	lacking  []problem.Problem              // see checkStarts
 
 	// These belong to the goroutine, and to Prepare while that does not run.
 	suspended   map[logdir.TopicPartition]*faultyReplica

@@ -14,6 +14,7 @@ import (
 	"gregor/broker"
 	"gregor/broker/internal/testkit/brokertest"
 	"gregor/broker/internal/testkit/kafkatest"
+	"gregor/internal/problem"
 	"gregor/internal/testkit/waittest"
 	"gregor/log"
 )
@@ -194,29 +195,59 @@ func TestEmptyReplicaDoesNotConfirmAStart(t *testing.T) {
 	}
 }
 
+// startWithLackingReplica returns once a replica has found that it lacks its first record. min.insync.replicas keeps it
+// from being rebuilt, which its log and its health must say.
+func startWithLackingReplica(t testing.TB, id int32) repairCluster {
+	c := startClusterWith(t, []int32{2, 1}, "segment.bytes", "100", "min.insync.replicas", "2")
+	c.awaitRange(0, 2)
+	c.Brokers[1].Stop()
+	c.WaitForISR(topic, 0, 2)
+	if id == 2 {
+		c.Brokers[2].Stop()
+	}
+	c.checkpoint(id, "log-start", "0")
+	c.removeSegments(id, 0)
+	brokertest.Must(t, os.Remove(filepath.Join(c.dir(id), "leader-epoch-checkpoint")))
+	var logged kafkatest.LogBuffer
+	c.StartWith(id, broker.Config{Logger: slog.New(slog.NewTextHandler(&logged, nil))})
+	if id == 2 {
+		c.Start(1)
+	}
+	const fix = "gregor topic alter " + topic + " -c min.insync.replicas=1"
+	waittest.Until(t, func() error {
+		if !strings.Contains(logged.String(), fix) {
+			return fmt.Errorf("the log does not name the fix:\n%s", logged.String())
+		}
+		return nil
+	})
+	c.Brokers[id].AwaitStuck(problem.UnprovenLogStart, fix)
+	return c
+}
+
 func TestNeededReplicaWithoutItsOldestSegmentNamesTheFix(t *testing.T) {
 	brokertest.Run(t, func(t testing.TB) {
-		c := startClusterWith(t, []int32{2, 1}, "segment.bytes", "100", "min.insync.replicas", "2")
-		c.awaitRange(0, 2)
-		c.Brokers[1].Stop()
-		c.WaitForISR(topic, 0, 2)
-		c.checkpoint(1, "log-start", "0")
-		c.removeSegments(1, 0)
-		brokertest.Must(t, os.Remove(filepath.Join(c.dir(1), "leader-epoch-checkpoint")))
-		var logged kafkatest.LogBuffer
-		c.StartWith(1, broker.Config{Logger: slog.New(slog.NewTextHandler(&logged, nil))})
-		waittest.Until(t, func() error {
-			if !strings.Contains(logged.String(), "gregor topic alter "+topic+" -c min.insync.replicas=1") {
-				return fmt.Errorf("the log does not name the fix:\n%s", logged.String())
-			}
-			return nil
-		})
-
+		c := startWithLackingReplica(t, 1)
 		code := c.Brokers[2].Dial().SetTopicConfig(topic, "min.insync.replicas", "1")
 		kafkatest.WantCode(t, "lowering the minimum", code, nil)
 		c.awaitRange(0, 2)
 		c.wantRepaired("first", "second")
+		c.Brokers[1].AwaitUnstuck(problem.UnprovenLogStart)
 	})
+}
+
+func TestReplicaLacksNothingOnceTheOthersHaveDeletedTheSame(t *testing.T) {
+	for role, ids := range map[string]struct{ lacking, other int32 }{"follower": {1, 2}, "leader": {2, 1}} {
+		brokertest.Subtest(t, role, func(t testing.TB) {
+			c := startWithLackingReplica(t, ids.lacking)
+			c.WaitForISR(topic, 0, 2, 1)
+			brokertest.Must(t, waittest.Equal(c.State(topic, 0).Leader, 2))
+			other := c.Brokers[ids.other].Partition(topic, 0).Log
+			brokertest.Must(t, other.AdvanceStart(1)) // as its retention would
+			c.produce("third")                        // an idle follower does not report its start
+			c.awaitRange(1, 3)
+			c.Brokers[ids.lacking].AwaitUnstuck(problem.UnprovenLogStart)
+		})
+	}
 }
 
 func TestReplicasWithoutManifestsConfirmTheirStart(t *testing.T) {
