@@ -235,7 +235,8 @@ type cleaner struct {
 	options       CleanOptions
 	largest       int64    // size of an output
 	list          segments // those that may be cleaned
-	bound         int64    // base of the segment after them
+	skips         skipped.Ranges
+	bound         int64 // base of the segment after them
 	index         *compact.Index
 	filter        *compact.Filter
 	legacyHorizon int64 // segments modified later keep their tombstones of magic 0 and 1
@@ -279,6 +280,9 @@ func (c *cleaner) run() error {
 	if c.index.End() <= first {
 		return fmt.Errorf("cleaning %s: no key fits into an index of %d bytes; raise log.cleaner.dedupe.buffer.size",
 			c.Dir(), c.options.Index.Bytes)
+	}
+	if err := c.findSkips(); err != nil {
+		return err
 	}
 	if err := c.makeFilter(first); err != nil {
 		return err
@@ -352,6 +356,16 @@ func (c *cleaner) nextBase(i int) int64 {
 	return c.bound
 }
 
+// findSkips sets c.skips. It fails rather than overlook a range, whose empty batches the clean would remove for good.
+func (c *cleaner) findSkips() error {
+	skips, unread := c.readSkips()
+	if len(unread) > 0 && unread[0].base < c.index.End() {
+		return unread[0].err
+	}
+	c.skips = skips
+	return nil
+}
+
 // makeFilter prepares the second pass.
 func (c *cleaner) makeFilter(first int64) error {
 	aborted, err := c.abortedFrom(c.list[0].base)
@@ -361,7 +375,7 @@ func (c *cleaner) makeFilter(first int64) error {
 	now := c.now().UnixMilli()
 	earliest := min(c.earliestMs(), now)
 	rules := compact.Rules{Now: now, UncertaintyMs: now - earliest, DeleteRetentionMs: c.options.DeleteRetentionMs,
-		RoundEnd: c.bound, Producers: c.lastBatches(), Skips: c.Skips()}
+		RoundEnd: c.bound, Producers: c.lastBatches(), Skips: c.skips}
 	c.filter = compact.NewFilter(c.index, rules, aborted)
 	c.legacyHorizon = math.MinInt64
 	if i := c.list.find(first - 1); i >= 0 {
@@ -415,7 +429,6 @@ func (l *Log) lastBatches() map[int64]compact.LastBatch {
 func (c *cleaner) groupBySize(list segments) []segments {
 	cfg := c.cfg.Load()
 	largest := min(cfg.SegmentBytes, c.Room().Available(diskroom.Replacement))
-	skips := c.Skips()
 	var all []segments
 	for at := 0; at < len(list); {
 		n, size := 1, list[at].size.Load()
@@ -429,7 +442,7 @@ func (c *cleaner) groupBySize(list segments) []segments {
 			full := size > largest || offsets > cfg.SegmentIndexBytes || times > cfg.SegmentIndexBytes-timeEntrySize
 			next := c.nextBase(at + n)
 			begins := func(skip skipped.Range) bool { return s.base <= skip.From && skip.From < next }
-			if full || !list[at].fits(next-1) || slices.ContainsFunc(skips, begins) {
+			if full || !list[at].fits(next-1) || slices.ContainsFunc(c.skips, begins) {
 				break
 			}
 		}

@@ -67,10 +67,10 @@ func (l *Log) readSkips() (skips skipped.Ranges, unread []unreadSegment) {
 }
 
 // MayLackMarker reports whether a skipped.LossFiller follows the last record of an open transaction. The transaction
-// may then have ended among the lost offsets.
-func (l *Log) MayLackMarker(open ProducerInfo) bool {
+// may then have ended among the lost offsets. It fails if the result depends on what the disk cannot read.
+func (l *Log) MayLackMarker(open ProducerInfo) (lacks bool, failure error) {
 	if open.TxnFirstOffset < 0 || l.EndOffset()-open.TxnFirstOffset < skipped.MinOffsets {
-		return false // ordinary writes get no further
+		return false, nil // ordinary writes get no further
 	}
 	l.mu.Lock()
 	state, _ := l.localProducers().Entry(open.ProducerID)
@@ -81,11 +81,13 @@ func (l *Log) MayLackMarker(open ProducerInfo) bool {
 		if min(list.limit(i), end)-list[i].base < skipped.MinOffsets {
 			continue
 		}
-		if head, _ := list[i].leadingFillers(); head.lossEnd > last {
-			return true
+		head, err := list[i].leadingFillers()
+		if head.lossEnd > last {
+			return true, nil
 		}
+		failure = cmp.Or(failure, err)
 	}
-	return false
+	return false, failure
 }
 
 // StartFor is skipped.Ranges.StartFor for the local segments. It does not lead below the local start.

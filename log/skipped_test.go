@@ -127,10 +127,14 @@ func TestStartPassesAGapOnlyWithARecord(t *testing.T) {
 	}
 }
 
+func (l gapLog) gapPath() string {
+	list := *l.list.Load()
+	return list[list.find(gapFrom)].path(logExt)
+}
+
 // failReads makes the segment of the gap unreadable.
 func (l gapLog) failReads(disk *faultfs.FS) (heal func()) {
-	list := *l.list.Load()
-	return disk.Add(faultfs.Rule{Kind: faultfs.Read, Path: list[list.find(gapFrom)].path(logExt), Err: syscall.EIO})
+	return disk.Add(faultfs.Rule{Kind: faultfs.Read, Path: l.gapPath(), Err: syscall.EIO})
 }
 
 func TestRetentionWaitsForAnUnreadableGap(t *testing.T) {
@@ -202,6 +206,35 @@ func TestCompactionKeepsAGap(t *testing.T) {
 	}
 }
 
+func TestCompactionKeepsAGapAfterAFailedRead(t *testing.T) {
+	for failing := 0; ; failing++ {
+		disk := faultfs.New(newFS(t))
+		o := options(disk)
+		o.Config.Compacted = true
+		l := newGapLog(t, o)
+		l.roll()
+		path := l.gapPath()
+		reads := 0
+		heal := disk.Add(faultfs.Rule{Kind: faultfs.Read, Path: path, Err: syscall.EIO, Match: func(faultfs.Op) bool {
+			reads++
+			return reads == failing+1
+		}})
+		clean := CleanOptions{Bound: l.RecoveryPoint(), Index: compact.Limits{Bytes: 1 << 10, Load: 0.9}}
+		if _, err := l.Clean(t.Context(), clean); err != nil && !errors.Is(err, syscall.EIO) {
+			t.Fatal(err)
+		}
+		heal()
+		_, err := l.Clean(t.Context(), clean)
+		must(t, err)
+		if got := l.Skips(); !slices.Equal(got, skipped.Ranges{{From: gapFrom, To: gapEnd}}) {
+			t.Errorf("after read %d has failed, the skips are %v", failing, got)
+		}
+		if reads <= failing {
+			return
+		}
+	}
+}
+
 func TestOnlyALossAfterItsLastRecordMayHaveTakenAMarker(t *testing.T) {
 	o := options(newFS(t))
 	l := gapLog{mustOpen(t, o), t}
@@ -215,8 +248,8 @@ func TestOnlyALossAfterItsLastRecordMayHaveTakenAMarker(t *testing.T) {
 	}
 	want := func(after string, lacks bool) {
 		t.Helper()
-		if got := l.MayLackMarker(l.OpenTransactions()[0]); got != lacks {
-			t.Errorf("after %s, MayLackMarker is %t", after, got)
+		if got, err := l.MayLackMarker(l.OpenTransactions()[0]); got != lacks || err != nil {
+			t.Errorf("after %s, MayLackMarker is %t, with the error %v", after, got, err)
 		}
 	}
 	write(0)

@@ -4,8 +4,10 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"log/slog"
 	"slices"
 	"strings"
+	"syscall"
 	"testing"
 	"time"
 
@@ -13,11 +15,14 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"gregor/broker/internal/core/jobs"
 	"gregor/broker/internal/replication/replica"
 	"gregor/broker/internal/testkit/brokertest"
 	"gregor/broker/internal/testkit/kafkatest"
 	"gregor/internal/testkit/waittest"
 	"gregor/log/batch"
+	"gregor/log/vfs"
+	"gregor/log/vfs/faultfs"
 )
 
 // lossyCluster has its coordinators on broker 0, and topic out on brokers 1 and 2.
@@ -162,6 +167,33 @@ func TestNextMarkerDoesNotEndATransactionWithALostMarker(t *testing.T) {
 	})
 }
 
+// A new leader holds the marker of a later epoch until it has asked the coordinator, which takes a few retries.
+func TestMarkerThatFollowsAMovedPartitionLogsNoWarning(t *testing.T) {
+	brokertest.Run(t, func(t testing.TB) {
+		c := startLossy(t)
+		var logged kafkatest.LogBuffer
+		c.Configs[0].Logger = slog.New(slog.NewTextHandler(&logged, nil))
+		c.restartCoordinator()
+		supervisor := brokertest.Part[*jobs.Supervisor](c.Brokers[0])
+		defer supervisor.Job(jobs.Spec{Symptom: "other work is slow"}).Begin()()
+		p := c.Brokers[0].Dial().InitTxn("t", false)
+		c.write(p, "out")
+
+		move := kmsg.NewPtrAlterPartitionAssignmentsRequest()
+		move.Topics = []kmsg.AlterPartitionAssignmentsRequestTopic{{
+			Topic: "out", Partitions: []kmsg.AlterPartitionAssignmentsRequestTopicPartition{{Replicas: []int32{2}}},
+		}}
+		kafkatest.Do[*kmsg.AlterPartitionAssignmentsResponse](c.Controller().Dial(), 0, move)
+		waittest.Until(t, func() error { return c.Brokers[2].Partition("out", 0).CheckLeader() })
+		time.AfterFunc(50*time.Millisecond, supervisor.Tick) // the timer of the other work, between two retries
+		p.InitTxn("t", false)
+		c.wantOutcomes(map[int64]bool{0: false})
+		if got := logged.String(); strings.Contains(got, "markers cannot be written") {
+			t.Errorf("the coordinator has logged:\n%s", got)
+		}
+	})
+}
+
 // withRunningProducer runs a test for each outcome of a transaction of version 1 at offset 2. Only the leader has its
 // marker. The transaction before it, at offset 0, has the same epoch and the other outcome.
 func withRunningProducer(t *testing.T, test func(c lossyCluster, p *kafkatest.TxnClient, commit bool)) {
@@ -205,6 +237,29 @@ func TestWriteOfTheSameEpochDoesNotAdoptATransactionWithALostMarker(t *testing.T
 	withRunningProducer(t, func(c lossyCluster, p *kafkatest.TxnClient, commit bool) {
 		kafkatest.WantCode(c.t, "add", p.AddPartitions("out", 0), nil)
 		c.loseEnd()
+		c.writeNext(p)
+		next := c.Brokers[2].Partition("out", 0).Log.EndOffset() - 1
+		c.end(p, !commit)
+		c.wantOutcomes(map[int64]bool{2: commit, next: !commit})
+	})
+}
+
+func TestUnreadableGapDoesNotHideALostMarker(t *testing.T) {
+	withRunningProducer(t, func(c lossyCluster, p *kafkatest.TxnClient, commit bool) {
+		kafkatest.WantCode(c.t, "add", p.AddPartitions("out", 0), nil)
+		disk := faultfs.New(vfs.OS())
+		c.Configs[2].FS = disk
+		heal := disk.Add(faultfs.Rule{Kind: faultfs.Read, Path: "out-0/00000000000000000003.log", Err: syscall.EIO})
+		c.loseEnd()
+		sender := *p
+		sender.Client = c.Brokers[2].Dial()
+		kafkatest.WantCode(c.t, "the write", sender.Write(9, "out", 0, "a"), kerr.NotEnoughReplicas)
+		open := c.Brokers[2].Partition("out", 0).Log.OpenTransactions()[0]
+		req := kafkatest.MarkerRequest("out", open.ProducerID, open.Epoch, open.CoordinatorEpoch, !commit)
+		resp := kafkatest.Do[*kmsg.WriteTxnMarkersResponse](sender.Client, 1, req)
+		kafkatest.WantCode(c.t, "the marker", resp.Markers[0].Topics[0].Partitions[0].ErrorCode, kerr.NotEnoughReplicas)
+
+		heal()
 		c.writeNext(p)
 		next := c.Brokers[2].Partition("out", 0).Log.EndOffset() - 1
 		c.end(p, !commit)

@@ -215,10 +215,12 @@ func (r *MarkerRecovery) stillOpen() (open []suspect, more bool) {
 		p := t.partition
 		seen, ok := p.Log.Producer(t.producerID)
 		leads := p.CheckLeader() == nil && p.LeaderEpoch() == t.leaderEpoch && r.c.partitionAt(nameOf(p)) == p
-		if leads && ok && seen.TxnFirstOffset == t.firstOffset {
-			open = append(open, suspect{t, seen, circumstances{lostEnd: p.Log.MayLackMarker(seen)}})
-		} else {
+		if !leads || !ok || seen.TxnFirstOffset != t.firstOffset {
 			ended = append(ended, t)
+			continue
+		}
+		if lostEnd, err := p.Log.MayLackMarker(seen); err == nil { // otherwise it waits for the next question
+			open = append(open, suspect{t, seen, circumstances{lostEnd: lostEnd}})
 		}
 	}
 	slices.SortFunc(open, func(a, b suspect) int { return cmp.Compare(a.firstOffset, b.firstOffset) })
@@ -318,14 +320,17 @@ func (r *MarkerRecovery) checkWrite(p *replica.Partition, sender txn.Producer) *
 	if !ok || open.TxnFirstOffset < 0 || sender.Epoch < open.Epoch {
 		return nil
 	}
-	mayBeOwn, lostEnd := sender.Epoch == open.Epoch, p.Log.MayLackMarker(open)
-	if mayBeOwn && !lostEnd {
+	mayBeOwn := sender.Epoch == open.Epoch
+	lostEnd, err := p.Log.MayLackMarker(open)
+	if mayBeOwn && !lostEnd && err == nil {
 		return nil
 	}
 	t := r.lookUp(p, open)
 	switch {
 	case t == nil:
 		return nil
+	case err != nil: // the producer retries until the disk can tell
+		return kerr.CoordinatorNotAvailable
 	case lostEnd:
 		return r.checkWriteAfterLoss(t, mayBeOwn)
 	case r.holds(t, mayBeOwn):
@@ -360,8 +365,11 @@ func (r *MarkerRecovery) checkMarker(p *replica.Partition, m producer.Marker, an
 		return writeMarker
 	}
 	// Below version 2, the next epoch is that of a later transaction, or of an abort by the coordinator.
-	mayBeOwn, lostEnd := ahead <= 1, p.Log.MayLackMarker(open)
+	mayBeOwn := ahead <= 1
+	lostEnd, err := p.Log.MayLackMarker(open)
 	switch {
+	case err != nil:
+		return retryMarker
 	case lostEnd && answers:
 		return r.checkMarkerAfterLoss(t, mayBeOwn)
 	case (ahead > 0 || lostEnd) && r.holds(t, mayBeOwn):
