@@ -71,6 +71,10 @@ func commitEvents(b *brokertest.Broker, offset int64) {
 func (c lossCluster) replaceLeader(old, next int32) *brokertest.Broker {
 	c.Brokers[old].Kill()
 	c.Start(next)
+	return c.electUncleanly(next)
+}
+
+func (c lossCluster) electUncleanly(next int32) *brokertest.Broker {
 	r := kmsg.NewPtrElectLeadersRequest()
 	r.ElectionType, r.Topics = 1, []kmsg.ElectLeadersRequestTopic{{Topic: events, Partitions: []int32{0}}}
 	waittest.For(c.T, func() bool {

@@ -15,6 +15,7 @@ import (
 	"gregor/broker/internal/replication/election"
 	"gregor/broker/internal/replication/logend"
 	"gregor/broker/internal/replication/replica"
+	"gregor/broker/internal/replication/wholelog"
 	"gregor/internal/invariants"
 	"gregor/log/logdir"
 )
@@ -23,6 +24,8 @@ const (
 	// groupPatience is how long a log that is probably whole waits for coordinators that could show the contrary.
 	groupPatience = 5 * time.Second
 	askAgainAfter = 50 * time.Millisecond
+	// storePatience is how long repeated trims wait for tiered storage to show skipped offsets.
+	storePatience = 2 * time.Second
 	// maxLostOffsets tells a position among lost records from one that a client has made up, such as the largest
 	// number.
 	maxLostOffsets = 1 << 40
@@ -130,9 +133,11 @@ func (k *Keeper) release(ctx context.Context, waiting []*waiter, positions Posit
 	if len(ready) > 0 {
 		defer k.doubts.wake.Wake() // one write of the file for all of them
 	}
+	lookups, cancel := context.WithTimeout(ctx, storePatience) // one wait for all of them
+	defer cancel()
 	begun := make([]error, len(ready))
 	_ = controller.InParallel(len(ready), func(i int) error {
-		begun[i] = k.begin(ctx, ready[i])
+		begun[i] = k.begin(ctx, lookups, ready[i])
 		return nil
 	})
 	k.warn(ready, begun)
@@ -274,12 +279,12 @@ func (k *Keeper) record(ctx context.Context, ready []*waiter) error {
 	return k.bounds.store(ctx, raises)
 }
 
-// begin continues the log as it was decided, and lets the replica lead.
-func (k *Keeper) begin(ctx context.Context, w *waiter) error {
+// begin continues the log as it was decided, and lets the replica lead. It waits for tiered storage until lookups ends.
+func (k *Keeper) begin(ctx, lookups context.Context, w *waiter) error {
 	start := w.stored.startOf(w.Log) // the gap would hide where the epoch of the trim has ended
 	err := k.skipLost(w)
 	if err == nil {
-		err = k.repeatTrim(w, start)
+		err = k.repeatTrim(lookups, w, start)
 	}
 	if err == nil && w.Unclean {
 		err = k.reportRecovered(ctx, w)
@@ -325,7 +330,7 @@ func syncGap(w *waiter) error {
 }
 
 // repeatTrim deletes what was trimmed while this replica was away.
-func (k *Keeper) repeatTrim(w *waiter, start int64) error {
+func (k *Keeper) repeatTrim(ctx context.Context, w *waiter, start int64) error {
 	start = min(start, w.Log.EndOffset())
 	if start <= 0 {
 		return nil
@@ -341,7 +346,7 @@ func (k *Keeper) repeatTrim(w *waiter, start int64) error {
 		}
 	}
 	// The partition has no leader until this is done, so it does not wait for a disk that cannot read trimmed records.
-	if beforeGap, err := w.Log.StartFor(start); err == nil {
+	if beforeGap, err := wholelog.Waiting(ctx, w.Partition).StartFor(start); err == nil {
 		start = beforeGap
 	}
 	if _, err := w.Follower.MoveStart(start); err != nil {
