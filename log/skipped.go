@@ -3,7 +3,6 @@ package log
 import (
 	"cmp"
 	"errors"
-	"fmt"
 	"io"
 	"io/fs"
 	"slices"
@@ -49,7 +48,7 @@ func (l *Log) readSkips() (skips skipped.Ranges, unread []unreadSegment) {
 		}
 		head, err := s.leadingFillers()
 		if err != nil {
-			unread = append(unread, unreadSegment{s.base, next, fmt.Errorf("reading %s: %w", s.path(logExt), err)})
+			unread = append(unread, unreadSegment{s.base, next, err})
 		}
 		skip := skipped.Range{From: max(head.From, s.base), To: min(head.To, next)}
 		if skip.To <= skip.From || !continues && skip.To-skip.From < skipped.MinOffsets {
@@ -183,7 +182,7 @@ func (s *segment) leadingFillers() (fillers, error) {
 		found.To = scan.entry.LastOffset + 1
 		header, err := scan.header()
 		if err != nil {
-			return fillers{}, err
+			return fillers{}, s.damaged(&scan, err)
 		}
 		if skipped.IsLoss(header) {
 			found.lossEnd = found.To
@@ -194,7 +193,7 @@ func (s *segment) leadingFillers() (fillers, error) {
 	case err == nil || err == io.EOF:
 		s.fillers.Store(&found)
 	case !isDamage(err):
-		return found, err
+		return found, s.damaged(&scan, err)
 	}
 	return found, nil
 }

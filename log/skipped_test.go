@@ -264,3 +264,16 @@ func TestOnlyALossAfterItsLastRecordMayHaveTakenAMarker(t *testing.T) {
 	write(1)
 	want("a further record", false)
 }
+
+// Compaction waits for such a segment, so the scrubber must learn of it at once.
+func TestUnreadableHeadOfAWideSegmentIsSuspect(t *testing.T) {
+	disk := faultfs.New(newFS(t))
+	l := gapLog{mustOpen(t, options(disk)), t}
+	l.follow(l.records(0))
+	l.follow(skipped.Filler(gapFrom, gapEnd-1, 0))
+	l.failReads(disk)
+	l.Skips()
+	if _, isSuspect := l.Suspect(); !isSuspect {
+		t.Error("no segment is suspect after a failed read")
+	}
+}
