@@ -135,7 +135,8 @@ func (l *Log) CompareStart(start, end int64) (proven bool) {
 }
 
 // NoteDeletedBelow says that the partition keeps no record below an offset. A log that lacks only such records lacks
-// nothing, and its start is proven. CompareStart cannot conclude that from one replica of several. It does no I/O.
+// nothing, and its start is proven. Only a leader can know that, from all its followers: a leader whose own start is
+// unproven repeats that of the follower. It does no I/O.
 func (l *Log) NoteDeletedBelow(offset int64) {
 	if u := l.doubtedStart(); u != nil && u.lacking != nil && offset >= u.offset {
 		l.damage.unproven.CompareAndSwap(u, nil)

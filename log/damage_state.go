@@ -23,7 +23,7 @@ type damageState struct {
 	changing atomic.Pointer[baseRange]
 	// spans caches the part of Contents that describes the sealed segments of a long log, or is nil.
 	spans atomic.Pointer[encodedSpans]
-	// unproven is read through doubtedStart. Stored under mu.
+	// unproven is read through doubtedStart. Stored under mu, or cleared by a compare and swap.
 	unproven   atomic.Pointer[unprovenStart]
 	suspicion  suspicion
 	fileChecks fileChecks // guarded by mu

@@ -59,7 +59,7 @@ func (r *Repairer) checkStarts() error {
 		if p := r.find(id.Topic, id.Partition); lacking != nil && p != nil && r.suspended[id] == nil {
 			if followersHaveNoMore(p) {
 				p.Log.NoteDeletedBelow(p.Log.StartOffset())
-				return false // the next check stores the start
+				return false // the next check finds it proven
 			}
 			r.Rebuild(p, lacking)
 			if len(problems) < maxProblems {

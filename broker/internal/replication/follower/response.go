@@ -48,7 +48,6 @@ func (f *fetcher) handleResponse(ctx context.Context, resp *kmsg.FetchResponse) 
 					p.leaderStart = r.LogStartOffset
 					p.Log.NoteTrim(taggedOffset(r, protocol.TrimmedBelowTag))
 					p.Log.CompareStart(r.LogStartOffset, r.HighWatermark)
-					p.Log.NoteDeletedBelow(r.LogStartOffset)
 				} else if !errors.Is(err, errLeaderCannotTier) {
 					return err
 				}

@@ -235,19 +235,59 @@ func TestNeededReplicaWithoutItsOldestSegmentNamesTheFix(t *testing.T) {
 	})
 }
 
-func TestReplicaLacksNothingOnceTheOthersHaveDeletedTheSame(t *testing.T) {
-	for role, ids := range map[string]struct{ lacking, other int32 }{"follower": {1, 2}, "leader": {2, 1}} {
-		brokertest.Subtest(t, role, func(t testing.TB) {
-			c := startWithLackingReplica(t, ids.lacking)
-			c.WaitForISR(topic, 0, 2, 1)
-			brokertest.Must(t, waittest.Equal(c.State(topic, 0).Leader, 2))
-			other := c.Brokers[ids.other].Partition(topic, 0).Log
-			brokertest.Must(t, other.AdvanceStart(1)) // as its retention would
-			c.produce("third")                        // an idle follower does not report its start
-			c.awaitRange(1, 3)
-			c.Brokers[ids.lacking].AwaitUnstuck(problem.UnprovenLogStart)
-		})
-	}
+func TestLeaderLacksNothingOnceItsFollowersHaveDeletedTheSame(t *testing.T) {
+	brokertest.Run(t, func(t testing.TB) {
+		c := startWithLackingReplica(t, 2)
+		c.WaitForISR(topic, 0, 2, 1)
+		brokertest.Must(t, waittest.Equal(c.State(topic, 0).Leader, 2))
+		brokertest.Must(t, c.Brokers[1].Partition(topic, 0).Log.AdvanceStart(1)) // as its retention would
+		c.produce("third")                                                       // an idle follower does not report its start
+		c.awaitRange(1, 3)
+		c.Brokers[2].AwaitUnstuck(problem.UnprovenLogStart)
+	})
+}
+
+func TestFollowerLacksNothingOnceItsLeaderHasDeletedMore(t *testing.T) {
+	brokertest.Run(t, func(t testing.TB) {
+		c := startWithLackingReplica(t, 1)
+		c.WaitForISR(topic, 0, 2, 1)
+		c.produce("third")
+		brokertest.Must(t, c.Brokers[2].Partition(topic, 0).Log.AdvanceStart(2))
+		c.awaitRange(2, 3)
+		c.Brokers[1].AwaitUnstuck(problem.UnprovenLogStart)
+	})
+}
+
+func TestLackingLeaderProvesNoStartToALackingFollower(t *testing.T) {
+	brokertest.Run(t, func(t testing.TB) {
+		c := startClusterWith(t, []int32{2, 1, 0}, "segment.bytes", "100", "min.insync.replicas", "3")
+		c.awaitRange(0, 2)
+		lacks := func(id int32) bool {
+			l := c.Brokers[id].Partition(topic, 0).Log
+			if l == nil {
+				return false
+			}
+			_, lacking := l.StartUnproven()
+			return lacking != nil
+		}
+		for _, id := range []int32{1, 0} {
+			c.Brokers[id].Stop()
+			c.checkpoint(id, "log-start", "0")
+			c.removeSegments(id, 0)
+			brokertest.Must(t, os.Remove(filepath.Join(c.dir(id), "leader-epoch-checkpoint")))
+			c.Start(id)
+			waittest.For(t, func() bool { return lacks(id) })
+			c.WaitForISR(topic, 0, 2, 1, 0)
+		}
+		c.Brokers[2].Stop()
+		c.WaitForISR(topic, 0, 1, 0)
+		c.Start(2)
+		c.WaitForISR(topic, 0, 2, 1, 0)
+		c.produce("third") // which every follower has fetched once it is acknowledged
+		if !lacks(0) || !lacks(1) {
+			t.Error("a replica counts as complete, although broker 2 has older records")
+		}
+	})
 }
 
 func TestReplicasWithoutManifestsConfirmTheirStart(t *testing.T) {
