@@ -227,8 +227,10 @@ func TestWarningSaysWhetherTheMetadataOrTheStoreFails(t *testing.T) {
 	wantWarning := func(want, other string) {
 		t.Helper()
 		logged.Reset()
-		if g.Check(t.Context()) == nil || g.Check(t.Context()) == nil {
-			t.Fatal("a check has passed")
+		for range 2 { // the second must not warn again
+			if g.Check(t.Context()) == nil {
+				t.Fatal("a check has passed")
+			}
 		}
 		if got := logged.String(); strings.Count(got, want) != 1 || strings.Contains(got, other) {
 			t.Errorf("the log has %q, want one warning with %q", got, want)
