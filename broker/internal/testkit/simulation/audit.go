@@ -3,6 +3,7 @@ package simulation
 import (
 	"errors"
 	"fmt"
+	"io"
 	"math"
 	"slices"
 	"time"
@@ -222,7 +223,9 @@ func (h *history) checkReplica(log []byte) error {
 	defer h.mu.Unlock()
 	r := reading{batches: log, began: time.Now(), start: math.MaxInt64, end: h.end, offloaded: h.allowed.tiered}
 	if first, err := batch.ReadHeader(log); err == nil {
-		r.start = max(h.start, first.BaseOffset) // each replica deletes at its own time
+		// A batch in which a trim ends keeps its base offset. If that trim has failed, the leader may not know of it.
+		trimmedBelow := min(firstRecord(log), h.trimRequested)
+		r.start = max(h.start, first.BaseOffset, trimmedBelow) // each replica deletes at its own time
 	}
 	r.from = r.start
 	seen, err := h.decode(r)
@@ -239,6 +242,21 @@ func (h *history) checkReplica(log []byte) error {
 	}
 	_, _, err = h.compare(r, seen)
 	return err
+}
+
+// firstRecord returns the offset of the first record or marker in a log, or math.MaxInt64 if it has none.
+func firstRecord(log []byte) int64 {
+	first := int64(math.MaxInt64)
+	// decode reports a damaged batch.
+	_ = eachBatch(log, func(_ batch.Header, reader *batch.Reader) error {
+		var record batch.Record
+		if !reader.Next(&record) {
+			return nil
+		}
+		first = record.Offset
+		return io.EOF // ends the search
+	})
+	return first
 }
 
 // audit reads what is new in a partition, or all of it, and checks it. It returns how many records were lost.

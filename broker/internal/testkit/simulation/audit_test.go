@@ -7,6 +7,7 @@ import (
 	"testing"
 	"time"
 
+	"gregor/log/batch"
 	"gregor/log/skipped"
 )
 
@@ -64,6 +65,42 @@ func TestOnlyAnUncleanElectionBringsBackAnEarlierAttempt(t *testing.T) {
 		_, lost, err := h.compare(r, map[*entry][]sighting{e: {{offset: test.offset}}})
 		if !errors.Is(err, test.want) || (err == nil && len(lost) != 1) {
 			t.Errorf("%s: got %v and %d lost records, want %v", test.name, err, len(lost), test.want)
+		}
+	}
+}
+
+func TestAReplicaMayHaveErasedWhatAFailedTrimAskedFor(t *testing.T) {
+	for _, test := range []struct {
+		name             string
+		requested, cutAt int64
+		want             error
+	}{
+		{name: "a trim within the batch", requested: 2, cutAt: 2},
+		{name: "a trim of the whole batch", requested: 3, cutAt: 3},
+		{name: "a trim that it has missed", requested: 2, cutAt: 0},
+		{name: "more than the trim", requested: 1, cutAt: 2, want: ErrRecords},
+		{name: "no trim", requested: 0, cutAt: 2, want: ErrRecords},
+	} {
+		h := &history{
+			allowed: newAllowances(&watermarks{}, nil), lastOfKey: map[string]int{}, trimRequested: test.requested,
+		}
+		var builder batch.Builder
+		builder.Reset(batch.Options{})
+		for offset := range int64(3) {
+			e, name := h.add("key", []byte("value"), visible)
+			e.offset = offset
+			builder.Append(0, []byte("key"), []byte("value"), name)
+		}
+		log, err := builder.Finish(nil)
+		if err != nil {
+			t.Fatal(err)
+		}
+		log, _, err = batch.CutBelow(log, test.cutAt)
+		if err != nil {
+			t.Fatal(err)
+		}
+		if err := h.checkReplica(log); !errors.Is(err, test.want) {
+			t.Errorf("%s: got %v, want %v", test.name, err, test.want)
 		}
 	}
 }
