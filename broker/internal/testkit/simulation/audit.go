@@ -205,6 +205,9 @@ func (h *history) accept(r reading) (int, error) {
 		e.repeatable = e.repeatable || seen[e] != nil // an earlier attempt has stayed
 		h.ambiguous[e.key] = true
 	}
+	if r.risks != 0 {
+		h.setbacks.lostBelow = r.end
+	}
 	h.start, h.end = r.start, r.end
 	// The next audit must read the records whose acknowledgement was still under way.
 	for _, e := range h.entries {

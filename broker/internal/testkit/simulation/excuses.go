@@ -28,6 +28,7 @@ const (
 	damagedNode        excuse = "a node with damaged files warns of anything"
 	unrecordedDeletion excuse = "a replica counts as damaged after a deletion on a full disk"
 	stillSetAside      excuse = "a start mentions a log that was set aside"
+	lostStillStored    excuse = "a leader mentions a segment in the store that an earlier round has lost"
 	unreplayedRecords  excuse = "the commit log has records of a log that was set aside"
 	movedAfterCrash    excuse = "a node keeps a moved replica after its crash"
 	idleConnection     excuse = "an idle connection fails after a crash"
@@ -49,6 +50,7 @@ func allExcuses() (names []string) {
 		lostMarker, compactedOutcome, damagedNode, unrecordedDeletion, stillSetAside, unreplayedRecords,
 		movedAfterCrash, idleConnection, trimmedWaiting, overtakenConsumer, loweredSegments, tinyOffsetSegments,
 		earlyDeletion, workOnFullDisk, jobWithoutRoom, compactedQueue, movedReplicaGone, remoteMetadataAway,
+		lostStillStored,
 	} {
 		names = append(names, string(e))
 	}

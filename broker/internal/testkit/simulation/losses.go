@@ -33,6 +33,8 @@ type setbacks struct {
 	inRound, inRun risk
 	// safeBelow is the offset below which the causes in inRound can have taken no record.
 	safeBelow int64
+	// lostBelow is where the log ended after the last round that may have lost records.
+	lostBelow int64
 	// judged counts the entries that have been searched for gaps.
 	judged int
 }
@@ -48,6 +50,14 @@ func (h *history) setbacksSoFar() setbacks {
 	h.mu.Lock()
 	defer h.mu.Unlock()
 	return h.setbacks
+}
+
+// mayKeepLostSegment reports whether a segment in the store that begins at an offset may have records which an earlier
+// round has lost. Such a segment stays until the log start passes it.
+func (h *history) mayKeepLostSegment(first int64) bool {
+	h.mu.Lock()
+	defer h.mu.Unlock()
+	return max(first, h.start) < h.setbacks.lostBelow
 }
 
 // historyOf returns that of a partition such as "a-0", or nil if it is not in a drawn topic that exists.

@@ -193,6 +193,11 @@ func (r *run) isExcused(w warning) bool {
 	case w.is("log may be newer than the metadata") && w["reason"] == setaside.Moved:
 		// The crash has kept an election from the ledger, so the node cannot tell the move from restored metadata.
 		return excuses(movedAfterCrash, causes&byCrash != 0)
+	case w.is("the store has records that this log lost"):
+		// The leader says that again in each epoch.
+		h := r.historyOf(w.partition())
+		first, err := strconv.ParseInt(w["first_offset"], 10, 64)
+		return excuses(lostStillStored, h != nil && err == nil && h.mayKeepLostSegment(first))
 	case w.is("waiting records were deleted"):
 		return excuses(trimmedWaiting, r.wasTrimmed(w["topic"])) || excuses(earlyDeletion, r.watermarks.mayDelete(time.Now()))
 	case w.is("the disk is above " + deletePercent):

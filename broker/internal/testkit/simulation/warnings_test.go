@@ -201,6 +201,32 @@ func TestAWarningOfALossNeedsAnElectionByTheEndOfItsRound(t *testing.T) {
 	}
 }
 
+func TestALostSegmentIsMentionedOnlyUntilTheLogStartPassesIt(t *testing.T) {
+	const line = `msg="the store has records that this log lost with its directory" on=node1 topic=a `
+	loss := reading{risks: ofUncleanElection, end: 100}
+	for _, c := range []struct {
+		name, fields string
+		audits       []reading
+		want         bool
+	}{
+		{"after a loss", "partition=0 first_offset=50", []reading{loss, {start: 60, end: 200}}, true},
+		{"without a loss", "partition=0 first_offset=50", []reading{{end: 100}}, false},
+		{"in another partition", "partition=1 first_offset=50", []reading{loss}, false},
+		{"written after the loss", "partition=0 first_offset=100", []reading{loss, {end: 200}}, false},
+		{"below the log start", "partition=0 first_offset=50", []reading{loss, {start: 100, end: 200}}, false},
+	} {
+		r := newJudgedRun(t, nil)
+		for _, audit := range c.audits {
+			if _, err := r.live[0].all[0].accept(audit); err != nil {
+				t.Fatal(err)
+			}
+		}
+		if got := r.accepts(line + c.fields); got != c.want {
+			t.Errorf("%s: the warning is explained: %t, want %t", c.name, got, c.want)
+		}
+	}
+}
+
 func TestAGapNeedsACauseInItsPartition(t *testing.T) {
 	cut := func(node, replica string) incident {
 		return incident{causes: byPowerCut, node: node, replicas: []string{replica}}
