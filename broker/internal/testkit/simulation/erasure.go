@@ -29,7 +29,8 @@ var ErrNotErased = errors.New("a deleted record is still on a disk")
 // erasedRecord says where the name of a record must not be found.
 type erasedRecord struct {
 	topic   *drawnTopic
-	deleted bool // with its topic, rather than by a trim
+	deleted bool  // with its topic, rather than by a trim
+	trimEnd int64 // the highest offset of an acknowledged trim of its partition
 }
 
 // awaitErased searches every disk and the store for the records of deleted topics and for trimmed ones. It needs a
@@ -68,7 +69,7 @@ func (r *run) erasedRecords() map[string]erasedRecord {
 				// retention if that would have deleted it too.
 				expired := h.mayExpire(e)
 				if deleted || (e.trimmed && !e.repeatable && !expired) {
-					erased[fmt.Sprint(h.name, " ", e.number)] = erasedRecord{topic: t, deleted: deleted}
+					erased[fmt.Sprint(h.name, " ", e.number)] = erasedRecord{topic: t, deleted: deleted, trimEnd: h.trimConfirmed}
 				}
 			}
 			h.mu.Unlock()
@@ -90,7 +91,7 @@ func (r *run) searchDisks(erased map[string]erasedRecord) error {
 	return nil
 }
 
-// searchStore requires that the store has no record of a deleted topic, and no segment whose records are all trimmed.
+// searchStore requires that the store has no record of a deleted topic, and no segment that a trim has passed.
 // A backup keeps them for longer than a run lasts.
 func (r *run) searchStore(erased map[string]erasedRecord) error {
 	if r.draw.backup {
@@ -103,11 +104,23 @@ func (r *run) searchStore(erased map[string]erasedRecord) error {
 			continue // it has just been deleted
 		}
 		content, _ := io.ReadAll(object) // the store has no fault any more
-		if names := namesIn(content); len(names) > 0 && !slices.ContainsFunc(names, isKept) {
+		names := namesIn(content)
+		if len(names) > 0 && !slices.ContainsFunc(names, isKept) && !erased[names[0]].staysWithMarker(content) {
 			return fmt.Errorf("%w: the store has record %q in %s", ErrNotErased, names[0], key)
 		}
 	}
 	return nil
+}
+
+// staysWithMarker reports whether the record's remote segment has a transaction marker that no trim has passed. A marker
+// has an offset but no name, and a remote segment goes only as a whole.
+func (e erasedRecord) staysWithMarker(segment []byte) bool {
+	found := false
+	err := eachBatch(segment, func(header batch.Header, _ *batch.Reader) error {
+		found = found || (header.Control() && header.BaseOffset >= e.trimEnd)
+		return nil
+	})
+	return err == nil && found && !e.deleted
 }
 
 // mayStayIn reports whether the manual lists a file among the other copies of the record.

@@ -44,6 +44,7 @@ type history struct {
 	// bytes is an upper limit of what has been appended, and repeatedBytes what retries and markers may have added.
 	bytes, repeatedBytes int64
 	trimRequested        int64 // the highest offset of any DeleteRecords
+	trimConfirmed        int64 // the highest offset of an acknowledged one
 	// trimmedWithoutStore is what trimRequested was when the store last failed.
 	trimmedWithoutStore int64
 	// sentBatches has the checksum of each batch. It is nil unless the log must keep them as they were sent.
@@ -194,6 +195,7 @@ func (h *history) confirmTrim(offset int64, requested time.Time) {
 			e.trimmed = true
 		}
 	}
+	h.trimConfirmed = max(h.trimConfirmed, offset)
 	h.openTrims = slices.DeleteFunc(h.openTrims, func(open int64) bool { return open <= offset })
 }
 
