@@ -69,7 +69,8 @@ func (r *run) erasedRecords() map[string]erasedRecord {
 				// retention if that would have deleted it too.
 				expired := h.mayExpire(e)
 				if deleted || (e.trimmed && !e.repeatable && !expired) {
-					erased[fmt.Sprint(h.name, " ", e.number)] = erasedRecord{topic: t, deleted: deleted, trimEnd: h.trimConfirmed}
+					name := fmt.Sprint(h.name, " ", e.number)
+					erased[name] = erasedRecord{topic: t, deleted: deleted, trimEnd: h.trimConfirmed}
 				}
 			}
 			h.mu.Unlock()
@@ -112,8 +113,8 @@ func (r *run) searchStore(erased map[string]erasedRecord) error {
 	return nil
 }
 
-// staysWithMarker reports whether the record's remote segment has a transaction marker that no trim has passed. A marker
-// has an offset but no name, and a remote segment goes only as a whole.
+// staysWithMarker reports whether the record's remote segment has a transaction marker that no trim has passed.
+// A marker has an offset but no name, and a remote segment goes only as a whole.
 func (e erasedRecord) staysWithMarker(segment []byte) bool {
 	found := false
 	err := eachBatch(segment, func(header batch.Header, _ *batch.Reader) error {
