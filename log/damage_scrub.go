@@ -99,7 +99,7 @@ func (l *Log) Scrub(id SegmentID, o ScrubOptions) (Scrubbed, error) {
 		c.segment.distrust()
 	}
 	if len(c.found) == 0 && c.indexes.wrong != nil {
-		return Scrubbed{Reindexed: c.indexes.wrong}, l.reindex(c.segment)
+		return Scrubbed{Reindexed: c.indexes.wrong}, l.reindex(c.segment, c.indexes.wrong)
 	}
 	start := l.StartOffset()
 	return Scrubbed{Damage: slices.DeleteFunc(c.found, func(d Damage) bool { return d.Next <= start })}, nil

@@ -118,6 +118,20 @@ func TestEveryFlippedBitIsFoundAndPatched(t *testing.T) {
 	}
 }
 
+func TestARebuildNamesTheReadErrorOfAnIndex(t *testing.T) {
+	faults := faultfs.New(newFS(t))
+	l := newScrubLog(t, faults, false, leaders(t, 0, 0, 3), leaders(t, 0, 6))
+	lines := &logLines{}
+	l.logger = lines.logger()
+	faults.Add(faultfs.Rule{Kind: faultfs.Read, Path: indexExt, Err: syscall.EIO})
+	if found := l.scrub(l.SegmentAt(0)); found.Damage != nil || found.Reindexed == nil {
+		t.Fatalf("the scrub finds %+v, want only an index to rebuild", found)
+	}
+	if !lines.has(syscall.EIO.Error()) || lines.has("is missing") {
+		t.Errorf("the warning does not name the read error: %s", lines.buf.String())
+	}
+}
+
 func TestDamagedIndexesAreRebuilt(t *testing.T) {
 	var sealed []byte
 	for i := range int64(4) {

@@ -142,8 +142,8 @@ func (c *segmentCheck) couldEndAt(b *verifiedBatch, offset int64) bool {
 }
 
 // reindex replaces a sealed segment with one that has the same file and new indexes. Readers use the old indexes
-// without a lock, so they cannot be rebuilt in place.
-func (l *Log) reindex(old *segment) error {
+// without a lock, so they cannot be rebuilt in place. fault is what was wrong with them, and wraps errIndex.
+func (l *Log) reindex(old *segment, fault error) error {
 	l.files.Lock()
 	defer l.files.Unlock()
 	if err := l.syncSealed(); err != nil {
@@ -156,6 +156,7 @@ func (l *Log) reindex(old *segment) error {
 	fresh.size.Store(old.size.Load())
 	fresh.firstOpen.Store(old.firstOpen.Load())
 	fresh.recovered, fresh.inherited = old.recovered, old.inherited
+	fresh.indexFault = fault
 	old.loadMu.Lock()
 	old.discarded = true
 	old.loadMu.Unlock()

@@ -25,7 +25,10 @@ func (s *segment) loadIndexes() error {
 	if s.discarded {
 		return fs.ErrNotExist // the reader looks for the segment again
 	}
-	err := s.checkSealed()
+	err := s.indexFault
+	if err == nil {
+		err = s.checkSealed()
+	}
 	if errors.Is(err, errIndex) {
 		s.log.logger.Warn("rebuilding the indexes of a segment", "file", s.path(logExt), "reason", err)
 		err = s.rebuildIndexes()

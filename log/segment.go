@@ -61,6 +61,8 @@ type segment struct {
 	loadMu    sync.Mutex
 	loaded    atomic.Bool
 	discarded bool // its files were deleted or replaced; guarded by loadMu
+	// indexFault is why a scrub has removed the indexes, or nil. It is set before the segment is shared.
+	indexFault error
 
 	reported atomic.Bool             // see reportUnreadable
 	patches  atomic.Int32            // counts the calls of Log.Patch that have written to the file
