@@ -25,6 +25,8 @@ func symptoms() (all []symptom) {
 	kinds(byStall, `broker N has a slow disk`)
 	kinds(byDiskError|byFullDisk, ofFailedWrites)
 	kinds(byDiskError, `log directory is offline; sync failed`)
+	// A short write tears a snapshot, also in a clean stop.
+	kinds(byDiskError, `producer snapshot is not usable`)
 	kinds(byFullDisk, ofAFullDisk)
 	kinds(byPeerDamage, ofADamagedPeer)
 	kinds(byLink, `small packets pass between brokers`)

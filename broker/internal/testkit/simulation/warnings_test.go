@@ -39,6 +39,7 @@ func TestAWarningNeedsItsCauseOnItsNode(t *testing.T) {
 		moved     = `msg="log may be newer than the metadata and is set aside" on=node1 reason="` + setaside.Moved + `"`
 		lacks     = `msg="replica is damaged and leaves the ISR" on=node1 partition=b-0 error="starts at 9, but another replica at 5"`
 		truncates = `msg="truncating committed records" on=node1 partition=`
+		snapshot  = `msg="producer snapshot is not usable, the batches are read instead" on=node1`
 		scrubbed  = `msg="objects in the remote store cannot be checked" on=node1 error=`
 	)
 	crash := incident{causes: byOutage | byCrash, node: "node1", replicas: []string{"b-0"}}
@@ -60,6 +61,9 @@ func TestAWarningNeedsItsCauseOnItsNode(t *testing.T) {
 		{"its own crash", torn, []incident{crash}, true},
 		{"the crash of another", torn, []incident{{causes: byCrash, node: "node2"}}, false},
 		{"a crash that has healed", torn, []incident{healed}, false},
+		{"a snapshot after its own disk error", snapshot, []incident{{causes: byDiskError, node: "node1"}}, true},
+		{"a snapshot after the disk error of another", snapshot, []incident{{causes: byDiskError, node: "node2"}}, false},
+		{"a snapshot after a clean stop", snapshot, []incident{{causes: byOutage, node: "node1"}}, false},
 		{"the first start after damage", `msg="a file is wrong" on=node1`, []incident{damage, crash}, true},
 		{"a later start", `msg="a file is wrong" on=node1`, []incident{damage, restart, crash}, false},
 		{"a kind with a number", `msg="broker 12 has a slow disk" on=node1`, []incident{{causes: byStall}}, true},
