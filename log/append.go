@@ -26,8 +26,8 @@ type SequenceRule int8
 const (
 	// SequenceNext continues the producer's last batch. A producer that the log does not know may begin anywhere.
 	SequenceNext SequenceRule = iota
-	// SequenceFromZero is SequenceNext, but a producer must begin at 0 if the log knows no batch of its epoch. It is
-	// for transaction version 2, which bumps the epoch with each transaction (KIP-890).
+	// SequenceFromZero is SequenceNext, but a producer that the log does not know must begin at 0. It is for
+	// transaction version 2, which bumps the epoch with each transaction (KIP-890).
 	SequenceFromZero
 	// SequenceIgnored checks only the producer's epoch. It is for a batch that the broker builds inside a producer's
 	// transaction, such as a group's offsets.

@@ -84,9 +84,11 @@ func (e *entry) find(b Batch) (slot, bool) {
 	return slot{}, false
 }
 
-// follows reports if a batch that starts at seq may be the next one of the same epoch. Any may be if only a marker is
-// known: in transaction version 1 the sequence goes on after it, and a new replica may have copied no batch before it.
+// follows reports if a batch that starts at seq is the next one of the same epoch.
 func (e *entry) follows(seq int32) bool {
 	last, ok := e.last()
-	return !ok || seq == batch.AddSequence(last.lastSeq, 1)
+	if !ok {
+		return seq == 0 // only a marker was seen under this epoch
+	}
+	return seq == batch.AddSequence(last.lastSeq, 1)
 }

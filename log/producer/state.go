@@ -61,7 +61,6 @@ func (s *State) Reset() {
 // batches with a producer id.
 //
 // A producer that is not known, or idle for longer than the expiry, may go on at any sequence: its batches may all be deleted (KIP-360).
-// So may one of whose epoch only a marker is known.
 func (s *State) Check(b Batch, nowMillis int64) (dup *Accepted, err error) {
 	e := s.producers[b.ProducerID]
 	if e == nil || s.expired(e, nowMillis) {
@@ -85,12 +84,8 @@ func (s *State) Check(b Batch, nowMillis int64) (dup *Accepted, err error) {
 // CheckFromZero is Check for a producer with transaction version 2: one that is not known must start at sequence 0. Its epoch is new with each
 // transaction, so what the log knew of older ones cannot be missed (KIP-890).
 func (s *State) CheckFromZero(b Batch, nowMillis int64) (dup *Accepted, err error) {
-	switch e := s.producers[b.ProducerID]; {
-	case b.BaseSequence == 0:
-	case e == nil || s.expired(e, nowMillis):
+	if e := s.producers[b.ProducerID]; (e == nil || s.expired(e, nowMillis)) && b.BaseSequence != 0 {
 		return nil, fmt.Errorf("%w: producer %d is not known and sends sequence %d, want 0", ErrOutOfOrder, b.ProducerID, b.BaseSequence)
-	case e.epoch == b.Epoch && e.n == 0: // the marker of the last transaction has begun this epoch
-		return nil, errEpochStart(b)
 	}
 	return s.Check(b, nowMillis)
 }
@@ -110,20 +105,18 @@ func (e *entry) checkSequence(b Batch) error {
 	}
 	if b.Epoch != e.epoch {
 		if b.BaseSequence != 0 {
-			return errEpochStart(b)
+			return fmt.Errorf("%w: producer %d starts epoch %d at sequence %d, want 0", ErrOutOfOrder, b.ProducerID, b.Epoch, b.BaseSequence)
 		}
 		return nil
 	}
 	if !e.follows(b.BaseSequence) {
 		last, _ := e.last()
+		if e.n == 0 {
+			last.lastSeq = -1
+		}
 		return fmt.Errorf("%w: producer %d epoch %d sends sequence %d after %d", ErrOutOfOrder, b.ProducerID, b.Epoch, b.BaseSequence, last.lastSeq)
 	}
 	return nil
-}
-
-func errEpochStart(b Batch) error {
-	return fmt.Errorf("%w: producer %d starts epoch %d at sequence %d, want 0",
-		ErrOutOfOrder, b.ProducerID, b.Epoch, b.BaseSequence)
 }
 
 // Append remembers b, which was appended at firstOffset. It does not check: followers and recovery take what the log says.

@@ -122,38 +122,14 @@ func TestAppendAfterSilentExpiry(t *testing.T) {
 	}
 }
 
-// A new replica can begin between the last batch of a transaction and its marker.
-func TestAMarkerAloneSaysNothingOfTheSequence(t *testing.T) {
-	s := New(100)
-	s.AppendMarker(Marker{ProducerID: 1, Epoch: 3, Commit: true}, 89, 0)
-	for _, c := range []struct {
-		name           string
-		batch          Batch
-		want, fromZero error
-	}{
-		{name: "the next transaction of the epoch", batch: of(3, 70, 1), fromZero: ErrOutOfOrder},
-		{name: "the first batch of the epoch", batch: of(3, 0, 1)},
-		{name: "a gap in a later epoch", batch: of(4, 70, 1), want: ErrOutOfOrder, fromZero: ErrOutOfOrder},
-		{name: "an earlier epoch", batch: of(2, 70, 1), want: ErrFenced, fromZero: ErrFenced},
-	} {
-		if _, err := s.Check(inTxn(c.batch), 0); !errors.Is(err, c.want) {
-			t.Errorf("%s: Check returns %v, want %v", c.name, err, c.want)
-		}
-		if _, err := s.CheckFromZero(inTxn(c.batch), 0); !errors.Is(err, c.fromZero) {
-			t.Errorf("%s: CheckFromZero returns %v, want %v", c.name, err, c.fromZero)
-		}
-	}
-	s.Append(inTxn(of(3, 70, 1)), 90, 0)
-	if _, err := s.Check(inTxn(of(3, 72, 1)), 0); !errors.Is(err, ErrOutOfOrder) {
-		t.Errorf("a gap after the first batch: %v, want %v", err, ErrOutOfOrder)
-	}
-}
-
 func TestMarkers(t *testing.T) {
 	s := New(100)
 	marker := Marker{ProducerID: 1, Epoch: 3, CoordinatorEpoch: 7}
 	if _, ok := s.AppendMarker(marker, 0, 0); ok {
 		t.Fatal("a marker ended a transaction that there was not")
+	}
+	if _, err := s.Check(of(3, 5, 1), 0); !errors.Is(err, ErrOutOfOrder) {
+		t.Errorf("after a marker only, the epoch must start at 0: %v", err)
 	}
 	if _, err := s.Check(of(3, 0, 1), 0); err != nil {
 		t.Error(err)

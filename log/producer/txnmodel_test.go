@@ -48,11 +48,10 @@ func (m *txnModel) check(b Batch, now int64) (dup int64, err error) {
 	if n := len(p.batches); n > 0 && b.Epoch == p.epoch {
 		next = (int64(p.batches[n-1].BaseSequence) + int64(p.batches[n-1].LastDelta) + 1) % (1 << 31)
 	}
-	hasOnlyMarker := b.Epoch == p.epoch && len(p.batches) == 0
 	switch {
 	case b.Epoch < p.epoch:
 		return -1, ErrFenced
-	case int64(b.BaseSequence) != next && !hasOnlyMarker:
+	case int64(b.BaseSequence) != next:
 		return -1, ErrOutOfOrder
 	case p.txn >= 0 && !b.Transactional:
 		return -1, ErrInvalidTxnState
