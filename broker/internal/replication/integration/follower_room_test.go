@@ -46,12 +46,14 @@ func TestARebuildWaitsForRoomAndIsNamed(t *testing.T) {
 		}
 		h.room.exhausted.Store(true)
 		began := time.Now()
-		for range 4 {
+		// The third attempt fails at the very end of the grace period, before or after the tick that ends it. The
+		// fourth fails well after that, and the fifth is left waiting for the leader.
+		for range 5 {
 			s.send(10, 20, 30)
 			s.send(0, 5, 30)
 		}
-		if took := time.Since(began); took < jobs.ClusterGrace {
-			t.Errorf("four attempts came within %v", took)
+		if took := time.Since(began); took < 2*jobs.ClusterGrace {
+			t.Errorf("five attempts came within %v", took)
 		}
 		h.wantOffsets("a", 0, 10, 10)
 		if got := problems(); !strings.Contains(got, "it waits for room: it needs up to 1.0 MiB") {
