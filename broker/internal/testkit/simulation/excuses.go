@@ -22,6 +22,7 @@ const (
 	gapInStore        excuse = "a trim passes a gap that only a failing store has"
 	lostMarker        excuse = "a transaction of version 1 hangs after a loss until the operator ends it"
 	compactedOutcome  excuse = "a transaction of version 2 hangs after a loss, because compaction has removed its outcome"
+	forgottenProducer excuse = "a transaction is aborted, because a new replica has no batch of its producer"
 	workOnFullDisk    excuse = "a full disk stops a replica before retention or compaction is done"
 
 	// These are about warnings.
@@ -50,7 +51,7 @@ func allExcuses() (names []string) {
 		lostMarker, compactedOutcome, damagedNode, unrecordedDeletion, stillSetAside, unreplayedRecords,
 		movedAfterCrash, idleConnection, trimmedWaiting, overtakenConsumer, loweredSegments, tinyOffsetSegments,
 		earlyDeletion, workOnFullDisk, jobWithoutRoom, compactedQueue, movedReplicaGone, remoteMetadataAway,
-		lostStillStored,
+		lostStillStored, forgottenProducer,
 	} {
 		names = append(names, string(e))
 	}

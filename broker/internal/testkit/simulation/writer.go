@@ -55,6 +55,8 @@ type lane struct {
 	sequence int32
 	// next is the offset that follows the last acknowledged record.
 	next int64
+	// last is the last record that was acknowledged in the present epoch of the producer, if any.
+	last *entry
 }
 
 func (r *run) newWriter(t *drawnTopic, lanes []*lane) *writer {
@@ -71,6 +73,7 @@ func (w *writer) setProducer(id int64, epoch int16) {
 	w.producer = &batch.Producer{ID: id, Epoch: epoch}
 	for _, l := range w.lanes {
 		l.sequence = 0
+		l.last = nil
 	}
 }
 
@@ -193,7 +196,7 @@ func (w *writer) deliver(stop context.Context, burst ...*pending) {
 			return
 		}
 		isOutOfOrder := errors.Is(err, kerr.OutOfOrderSequenceNumber)
-		hasGap := isOutOfOrder && (w.run.incidents.presentIn(byLoss, w.history.topic) || w.isForgotten(err))
+		hasGap := isOutOfOrder && (w.run.incidents.presentIn(byLoss, w.history.topic) || w.mayBeForgotten())
 		if w.open != nil && (hasGap || isFenced(err)) {
 			w.producer = nil
 			return
@@ -230,6 +233,7 @@ func (w *writer) acknowledge(burst []*pending) {
 		w.next = p.offset + int64(len(p.entries))
 		w.run.check(w.history.acknowledge(p.entries, p.offset))
 		w.sequence += int32(len(p.entries))
+		w.last = p.entries[len(p.entries)-1]
 	}
 	w.history.attempted(nil)
 }

@@ -4,7 +4,6 @@ import (
 	"context"
 	"errors"
 	"slices"
-	"strings"
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kerr"
@@ -86,21 +85,13 @@ func (w *writer) mayBeFenced() bool {
 		!w.run.isCalm())
 }
 
-// isForgotten reports whether err says that the leader does not know the producer, and all that the open transaction
-// has written may lie below the log start. A replica that is copied from there on has no batch of the producer. As in
-// Kafka, it then accepts only sequence 0, and the producer must abort.
-func (w *writer) isForgotten(err error) bool {
-	if w.open == nil || !strings.Contains(err.Error(), "is not known") {
-		return false
-	}
+// mayBeForgotten reports whether all that a transactional producer wrote in its epoch may lie below the log start.
+// A replica that is copied from there on has no batch of the producer. As in Kafka, it then accepts only sequence 0 in
+// version 2, and in version 1 if it has a marker. The producer must abort.
+func (w *writer) mayBeForgotten() bool {
 	w.history.mu.Lock()
 	defer w.history.mu.Unlock()
-	for _, e := range slices.Backward(w.open.entries[w.history]) {
-		if e.offset >= 0 {
-			return w.history.mayBeDeleted(e)
-		}
-	}
-	return false
+	return w.run.journal.excuses(forgottenProducer, w.open != nil && w.last != nil && w.history.mayBeDeleted(w.last))
 }
 
 // transact writes a batch in a transaction, which it then commits, aborts, or leaves open for the next.
