@@ -3,6 +3,8 @@ package log
 import (
 	"errors"
 	"fmt"
+
+	"gregor/log/internal/commitlog"
 )
 
 // Errors of a log. All are matched with errors.Is.
@@ -14,6 +16,10 @@ var (
 	// ErrOffline is a write to a log whose disk has failed, or a read of what a failed sync may have lost.
 	// errors.Unwrap returns the first failure.
 	ErrOffline = errors.New("log is offline after a storage failure")
+	// ErrOnlyInCommitLog is a commit log that cannot be freed, because it has records that an offline log lacks.
+	ErrOnlyInCommitLog = commitlog.ErrOnlyCopy
+	// ErrStartDisputed is a log that starts above another replica, and has no record of a deletion; see CompareStart.
+	ErrStartDisputed = errors.New("log start is disputed")
 	// ErrNoSpace is an append that did not fit on the disk. The log accepts appends again once there is space.
 	ErrNoSpace = errors.New("no space left for the log")
 	// ErrTooLarge is a batch larger than segment.bytes.

@@ -126,7 +126,8 @@ func (l *Log) CompareStart(start, end int64) (proven bool) {
 			"dir", l.Dir(), "from", u.offset, "to", l.StartOffset())
 	default:
 		disputed := *u
-		disputed.lacking = fmt.Errorf("log %s starts at offset %d, but another replica at %d", l.Dir(), u.offset, start)
+		disputed.lacking = fmt.Errorf("%w: log %s starts at offset %d, but another replica at %d",
+			ErrStartDisputed, l.Dir(), u.offset, start)
 		l.damage.unproven.Store(&disputed)
 		return false
 	}

@@ -1,6 +1,7 @@
 package protocol
 
 import (
+	"errors"
 	"fmt"
 
 	"github.com/twmb/franz-go/pkg/kerr"
@@ -9,6 +10,9 @@ import (
 // Question names a question, and gives the types of its parameters and of its answer. Both must survive a round trip
 // through JSON. The caller must not modify an answer's slices unless the function that answers has made them for it.
 type Question[In, Out any] string
+
+// ErrNoAnswer matches every Unreachable.
+var ErrNoAnswer = errors.New("did not answer")
 
 // Unreachable is a broker that did not answer. As an error, it is BROKER_NOT_AVAILABLE.
 type Unreachable struct {
@@ -19,8 +23,11 @@ type Unreachable struct {
 }
 
 func (s Unreachable) Error() string {
-	return fmt.Sprintf("broker %d did not answer: %s", s.Broker, s.Reason)
+	return fmt.Sprintf("broker %d %v: %s", s.Broker, ErrNoAnswer, s.Reason)
 }
+
+// Is matches ErrNoAnswer.
+func (Unreachable) Is(target error) bool { return target == ErrNoAnswer }
 
 // Unwrap returns Kafka's error.
 func (Unreachable) Unwrap() error { return kerr.BrokerNotAvailable }

@@ -84,6 +84,9 @@ func (w *writer) Write(b []byte) (int, error) {
 	return w.to.Write(b)
 }
 
+// ErrShortage matches every *Shortage.
+var ErrShortage = errors.New("it waits for room")
+
 // Shortage is the error of a job that does not fit.
 type Shortage struct {
 	Dir             string // a log directory on the disk
@@ -91,15 +94,15 @@ type Shortage struct {
 }
 
 func (s *Shortage) Error() string {
-	return fmt.Sprintf("it waits for room: it needs up to %s on the disk of %s, which can spare %s",
+	return fmt.Sprintf("%v: it needs up to %s on the disk of %s, which can spare %s", ErrShortage,
 		humanize.IBytes(uint64(s.Need)), s.Dir, humanize.IBytes(uint64(s.Available)))
 }
 
+// Unwrap returns ErrShortage.
+func (*Shortage) Unwrap() error { return ErrShortage }
+
 // Lacks reports whether err is, or wraps, a *Shortage.
-func Lacks(err error) bool {
-	_, lacks := errors.AsType[*Shortage](err)
-	return lacks
-}
+func Lacks(err error) bool { return errors.Is(err, ErrShortage) }
 
 // Keeper is implemented by the file system of a broker.
 type Keeper interface {

@@ -81,8 +81,7 @@ func (l *Log) pass() {
 		case p.deleting:
 			obstacle = cmp.Or(obstacle, errDeletionRuns)
 		default:
-			obstacle = fmt.Errorf("it has the only copy of the last records of %s, which is offline; "+
-				"repair or delete that partition", p.name)
+			obstacle = fmt.Errorf("%w of %s, which is offline; repair or delete that partition", ErrOnlyCopy, p.name)
 		}
 	}
 	reported := l.needsAttention()
@@ -97,6 +96,9 @@ func (l *Log) pass() {
 			"file", l.path, "reason", l.obstacle)
 	}
 }
+
+// ErrOnlyCopy is the obstacle of a partition that is offline, and has not synced its segments.
+var ErrOnlyCopy = errors.New("it has the only copy of the last records")
 
 var errDeletionRuns = errors.New("it keeps the last records of a deleted partition until the deletion is durable")
 

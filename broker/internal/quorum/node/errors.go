@@ -10,6 +10,12 @@ import (
 // ErrNoMajority is a call that has timed out while this node knew no leader.
 var ErrNoMajority = errors.New("the cluster's quorum has no majority")
 
+// These are calls that have timed out although this node knew the leader.
+var (
+	ErrNotTaken     = errors.New("does not take requests")
+	ErrNotCommitted = errors.New("has not committed in time")
+)
+
 var errNoLeader = errors.New("no leader is known")
 
 // timeoutError matches context.DeadlineExceeded, so that clients get REQUEST_TIMED_OUT, without having its text.
@@ -40,11 +46,11 @@ func (n *Node) diagnose(lastErr error) error {
 	case !known:
 		return n.noMajority()
 	case lastErr != nil && !errors.Is(lastErr, errNoLeader):
-		return fmt.Errorf("the quorum's leader, node %d at %s, does not take requests from node %d: %v",
-			leader.Node, leader.Address, n.Self().Node, lastErr)
+		return fmt.Errorf("the quorum's leader, node %d at %s, %w from node %d: %v",
+			leader.Node, leader.Address, ErrNotTaken, n.Self().Node, lastErr)
 	}
-	return fmt.Errorf("the quorum's leader, node %d at %s, has not committed in time; check the CPU and disks of "+
-		"the voters and the network between them", leader.Node, leader.Address)
+	return fmt.Errorf("the quorum's leader, node %d at %s, %w; check the CPU and disks of "+
+		"the voters and the network between them", leader.Node, leader.Address, ErrNotCommitted)
 }
 
 func (n *Node) noMajority() error {

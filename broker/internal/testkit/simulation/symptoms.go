@@ -2,11 +2,19 @@ package simulation
 
 import (
 	"context"
+	"errors"
 	"os"
 	"strings"
 	"syscall"
 
 	"github.com/twmb/franz-go/pkg/kerr"
+
+	quorum "gregor/broker/internal/quorum/node"
+	"gregor/broker/internal/quorum/rpc"
+	"gregor/broker/internal/quorum/state"
+	"gregor/internal/meta"
+	"gregor/internal/protocol"
+	"gregor/log"
 )
 
 // symptoms returns what each cause explains. A warning that is new to the simulation fails a seed. If the seed's faults
@@ -26,35 +34,38 @@ func symptoms() (all []symptom) {
 	kinds(byDiskError|byFullDisk, ofFailedWrites)
 	kinds(byDiskError, `log directory is offline; sync failed`)
 	// A short write tears a snapshot, also in a clean stop.
-	kinds(byDiskError, `producer snapshot is not usable`)
+	kinds(byCrash|byDiskError, `producer snapshot is not usable`)
 	kinds(byFullDisk, ofAFullDisk)
-	kinds(byPeerDamage, ofADamagedPeer)
+	kinds(byPeerDamage, `a node with a new directory replaces the member`)
+	kinds(byPeerDamage|byLoss, `replicas lack committed records; the leader lacks committed records`)
 	kinds(byLink, `small packets pass between brokers`)
 	kinds(byStore, ofTheStore)
+	kinds(byStore|byLoss, `partitions take no requests until their records are read from the bucket`)
 	kinds(byDNS, `DNS does not resolve the names of peers`)
 	kinds(byClock, `clocks differ; segment has a timestamp in the future`)
 	kinds(byLoss, ofALoss)
 
-	failures := func(causes cause, texts ...string) {
-		for _, text := range texts {
-			all = append(all, symptom{causes: causes, failure: text})
+	failures := func(causes cause, errs ...error) {
+		for _, err := range errs {
+			all = append(all, symptom{causes: causes, failure: err})
 		}
 	}
-	failures(byOutage, context.DeadlineExceeded.Error(), os.ErrDeadlineExceeded.Error(), syscall.ECONNREFUSED.Error(),
-		kerr.NotLeaderForPartition.Message, kerr.NotEnoughReplicas.Message,
-		"no connection", "the cluster's quorum has no majority", "the quorum's leader",
-		"did not answer", "session has ended")
-	failures(byCrash, syscall.ECONNRESET.Error())
-	failures(byDiskError, syscall.EIO.Error())
-	failures(byFullDisk, syscall.ENOSPC.Error())
-	failures(byDiskError|byFullDisk, "after a storage failure", "which is offline")
+	// A broker may print only the name of a code of Kafka.
+	code := func(err *kerr.Error) error { return errors.New(err.Message) }
+	failures(byOutage, context.DeadlineExceeded, os.ErrDeadlineExceeded, syscall.ECONNREFUSED, protocol.ErrNoAnswer,
+		code(kerr.NotLeaderForPartition), code(kerr.NotEnoughReplicas), rpc.ErrNotSent, rpc.ErrDiverged,
+		quorum.ErrNoMajority, quorum.ErrNotTaken, quorum.ErrNotCommitted, state.ErrNoSession)
+	failures(byCrash, syscall.ECONNRESET)
+	failures(byDiskError, syscall.EIO)
+	failures(byFullDisk, syscall.ENOSPC)
+	failures(byDiskError|byFullDisk, log.ErrOffline, log.ErrOnlyInCommitLog, meta.ErrFailed)
 	return all
 }
 
 // These are the beginnings of messages, separated by semicolons.
 const (
 	ofTheDraw = `dangerous setting; check this setting; listener without authentication; nobody can log in;
-		acks=all waits for one replica only; records were deleted before a group had finished them;
+		records were deleted before a group had finished them;
 		more groups had not finished the deleted records; a request may have dropped unfinished records;
 		delayed records may go to other partitions`
 
@@ -87,8 +98,7 @@ const (
 		names of deleted topics stay taken; topics could not be made; the controller did not make a topic;
 		internal topic has fewer replicas; internal topic waits for more brokers; internal topics of a streams group;
 		replicas here that the controller does not know; clients cannot be told of a partition; configuration cannot be read;
-		notification of changed in-sync replicas cannot; notification of a lost log directory cannot;
-		notification of a changed configuration cannot; the controller has stored no backup; the backup may lack;
+		the controller has stored no backup; the backup may lack;
 		the backup is set up, but the controller; segments cannot be copied to the store; segments cannot be deleted from;
 		a copy that is listed as unfinished is complete; segments that were not listed are complete;
 		tiered storage cannot work on partitions; tiered storage does not respond; the schema registry cannot;
@@ -98,7 +108,7 @@ const (
 
 	ofACrash = `cutting a torn tail; rebuilding the indexes; time index lacks the newest batches;
 		rebuilding the transaction index; transaction index of a segment is not what the log says;
-		producer snapshot is not usable; leader epoch checkpoint is not; removing an index without its log file;
+		leader epoch checkpoint is not; removing an index without its log file;
 		a compressed, copied or renamed segment is ignored; the last records in the commit log do not continue the log;
 		a key index is damaged or missing; keeping a segment that an interrupted compaction replaces;
 		partition is in two log directories; copy of a partition is left; log is not as a clean stop leaves it;
@@ -113,21 +123,17 @@ const (
 		a removed replica stays on this broker until it has room; remote segments are read through a small cache;
 		replicas cannot be created; partition is not moved; partition could not be moved to another log directory`
 
-	ofADamagedPeer = `a node with a new directory replaces the member; replicas lack committed records;
-		the leader lacks committed records`
-
 	ofTheStore = `the remote store is unavailable; the remote store refuses this broker; waiting for the remote store;
 		consumers of remote segments wait; objects in the remote store cannot be checked; copies cannot be found in the store;
 		segments in the remote store cannot be read; a segment in the store is not listed; a remote segment cannot be read;
 		old backups cannot be deleted; objects of the backup cannot be replaced; the repair of the backup has failed;
-		a part of the backup cannot be read; partitions take no requests until their records are read from the bucket`
+		a part of the backup cannot be read`
 
 	ofALoss = `unclean leader election; a log skips offsets; truncating committed records; truncated committed records;
 		removing the oldest copy of truncated records; cannot keep a copy of truncated records; part of a log is set aside;
 		replica is set aside; log may be newer than the metadata; a transaction may have lost its marker;
 		a share group will skip the next records; another replica has all the records that this one had; log lacks records;
-		what is left of the missing records; replicas lack committed records; the leader lacks committed records;
+		what is left of the missing records;
 		partition has no leader: its only in-sync replica; the store has records that this log lost;
-		logs end below their backup; records that no replica had are back from the bucket;
-		partitions take no requests until their records are read from the bucket`
+		logs end below their backup; records that no replica had are back from the bucket`
 )

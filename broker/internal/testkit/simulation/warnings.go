@@ -12,6 +12,8 @@ import (
 
 	"gregor/broker/internal/integrity/setaside"
 	"gregor/internal/config/systemtopic"
+	"gregor/log"
+	"gregor/log/diskroom"
 	"gregor/log/logdir"
 )
 
@@ -54,9 +56,13 @@ func (w warning) is(kinds ...string) bool {
 	})
 }
 
-// failsWith reports whether the error of a warning wraps one with that text. Some call that field "reason".
-func (w warning) failsWith(text string) bool {
-	return strings.Contains(cmp.Or(w["error"], w["reason"]), text)
+// failsWith reports whether the error of a warning wraps a sentinel. It compares their texts, because an error that has
+// come from another node is only text.
+func (w warning) failsWith(sentinel error) bool { return w.errorNames(sentinel.Error()) }
+
+// errorNames reports whether the error of a warning has a name or a value. Some call that field "reason".
+func (w warning) errorNames(subject string) bool {
+	return strings.Contains(cmp.Or(w["error"], w["reason"]), subject)
 }
 
 // partition returns a name such as "a-0", which some warnings have in two fields.
@@ -118,7 +124,7 @@ func (r *run) checkWarning(line string) {
 	if w.is("unclean leader election") && !r.check(r.checkElection(w, w.is("unclean leader election;"))) {
 		return
 	}
-	if w.is("logs cannot be compacted") && w.failsWith(waitsForRoom) && !r.check(r.checkWaitForRoom(w)) {
+	if w.is("logs cannot be compacted") && w.failsWith(diskroom.ErrShortage) && !r.check(r.checkWaitForRoom(w)) {
 		return
 	}
 	switch {
@@ -140,11 +146,11 @@ func (r *run) actOn(w warning) {
 		"directory of an earlier topic of the same name is set aside", "copy of a partition is set aside",
 		"directory has the name of a deleted topic", "removing a segment from the log", "segments below a log start"):
 		r.setAsideAt.Store(w["on"], time.Now())
-	case w.is("this node serves nothing") && w.failsWith(syscall.ENOSPC.Error()):
+	case w.is("this node serves nothing") && w.failsWith(syscall.ENOSPC):
 		r.haltedAt.Store(w["on"], time.Now())
 	case w.is(refusedClient):
 		r.refusals.Store(w["reason"], true)
-	case w.is("partition is offline: its log cannot be opened") && w.failsWith(syscall.ENOSPC.Error()):
+	case w.is("partition is offline: its log cannot be opened") && w.failsWith(syscall.ENOSPC):
 		r.recoveryLacksRoom.Store(true)
 	case w.is("segment is damaged, and it cannot be repaired in place", "replica is damaged, but"):
 		if r.draw.sparesNoReplica(w.topic()) {
@@ -164,7 +170,7 @@ func (r *run) isSymptom(w warning, afterLoss bool) bool {
 	}
 	for _, s := range r.symptoms {
 		// An error can have come from another node.
-		hasError := s.failure != "" && s.causes&anywhere != 0 && w.failsWith(s.failure)
+		hasError := s.failure != nil && s.causes&anywhere != 0 && w.failsWith(s.failure)
 		if hasError || (s.kind != "" && s.causes&here != 0 && w.is(s.kind)) {
 			return r.journal.excuses(s.excuse(), true)
 		}
@@ -182,7 +188,7 @@ func (r *run) isExcused(w warning) bool {
 	switch {
 	case w.is(refusedClient):
 		return r.mayRefuse(w)
-	case w.is("replica is damaged", "replica is set aside and copied") && w.failsWith("but another replica at"):
+	case w.is("replica is damaged", "replica is set aside and copied") && w.failsWith(log.ErrStartDisputed):
 		return excuses(unrecordedDeletion, r.mayLackLogStart(node, w.partition()))
 	case w.is("directory is left alone: its log was set aside", "a compressed, copied or renamed segment is ignored"):
 		_, hasSetAside := r.setAsideAt.Load(node) // which has needed a cause
@@ -205,24 +211,24 @@ func (r *run) isExcused(w warning) bool {
 	case w.is("a share group reads a compacted topic"):
 		h := r.historyOf(w["topic"] + "-0")
 		return excuses(compactedQueue, h == nil || h.allowed.compacted) // without a history, it has just been deleted
-	case w.is("partition is not moved") && w.failsWith(logdir.ErrNotFound.Error()):
+	case w.is("partition is not moved") && w.failsWith(logdir.ErrNotFound):
 		// A disk that hangs or fails can keep the directory of a replica that its broker has given up.
 		return excuses(movedReplicaGone, !r.hasDirectory(node, w.partition()) || causes&(byStall|byDiskError) != 0)
-	case w.is("objects in the remote store cannot be checked") && w.failsWith(systemtopic.RemoteMetadata):
+	case w.is("objects in the remote store cannot be checked") && w.errorNames(systemtopic.RemoteMetadata):
 		return excuses(remoteMetadataAway, r.mayLackRemoteMetadata(node))
-	case w.failsWith(waitsForRoom):
+	case w.failsWith(diskroom.ErrShortage):
 		return excuses(jobWithoutRoom, r.draw.isTight())
-	case w.failsWith(syscall.ECONNRESET.Error()):
+	case w.failsWith(syscall.ECONNRESET):
 		// A machine that loses its power closes no connection. An idle one fails when it is next used.
 		return excuses(idleConnection, r.hasJustBeenReset(node) && r.incidents.ever(byCrash, ""))
-	case w.failsWith("bytes, segment.bytes is 1024"):
+	case w.failsWith(log.ErrTooLarge) && w.errorNames(tinySegmentBytes):
 		return excuses(tinyOffsetSegments, r.hasTinySegments())
 	}
 	return false
 }
 
-// waitsForRoom is the error of a job that does not fit on a disk.
-const waitsForRoom = "it waits for room"
+// tinySegmentBytes is the drawn offsets.topic.segment.bytes that the writes of a group can exceed.
+const tinySegmentBytes = "1024"
 
 // refusedClient is the kind of warning whose field "reason" says why a client is refused.
 const refusedClient = "client keeps being refused"
@@ -247,7 +253,7 @@ func (r *run) mayRefuse(w warning) bool {
 }
 
 func (r *run) hasTinySegments() bool {
-	return r.draw.settings["offsets.topic.segment.bytes"] == "1024"
+	return r.draw.settings["offsets.topic.segment.bytes"] == tinySegmentBytes
 }
 
 // hasLoweredSegments reports whether the operator has ever lowered segment.bytes of a topic with that name.
@@ -316,12 +322,13 @@ func (r *run) mayLackRemoteMetadata(reader string) bool {
 
 // symptom is a kind of warning that some causes explain, or an error that they explain in a warning of any kind.
 type symptom struct {
-	causes        cause
-	kind, failure string
+	causes  cause
+	kind    string
+	failure error
 }
 
 func (s symptom) excuse() excuse {
-	if s.failure != "" {
+	if s.failure != nil {
 		return excuse(fmt.Sprint("error: ", s.failure))
 	}
 	return excuse(fmt.Sprint("warning: ", s.kind))

@@ -5,11 +5,13 @@ package simulation
 import (
 	"context"
 	"errors"
+	"strconv"
 	"testing"
 	"time"
 
 	"gregor/broker/internal/integrity/setaside"
 	"gregor/internal/problem"
+	"gregor/log"
 	"gregor/log/skipped"
 	"gregor/log/vfs/crashfs"
 )
@@ -37,11 +39,12 @@ func TestAWarningNeedsItsCauseOnItsNode(t *testing.T) {
 	const (
 		torn      = `level=WARN msg="cutting a torn tail off the log; that is normal" on=node1`
 		moved     = `msg="log may be newer than the metadata and is set aside" on=node1 reason="` + setaside.Moved + `"`
-		lacks     = `msg="replica is damaged and leaves the ISR" on=node1 partition=b-0 error="starts at 9, but another replica at 5"`
 		truncates = `msg="truncating committed records" on=node1 partition=`
 		snapshot  = `msg="producer snapshot is not usable, the batches are read instead" on=node1`
 		scrubbed  = `msg="objects in the remote store cannot be checked" on=node1 error=`
 	)
+	lacks := `msg="replica is damaged and leaves the ISR" on=node1 partition=b-0 error=` +
+		strconv.Quote(log.ErrStartDisputed.Error())
 	crash := incident{causes: byOutage | byCrash, node: "node1", replicas: []string{"b-0"}}
 	healed := crash
 	healed.healed = time.Now().Add(-time.Second)
