@@ -5,6 +5,7 @@ import (
 	"strconv"
 	"strings"
 	"sync"
+	"sync/atomic"
 	"time"
 )
 
@@ -65,16 +66,18 @@ type allowances struct {
 	// clockError is how much too early a record may expire, by a clock that is not wrong enough to be outvoted.
 	clockError time.Duration
 
+	// Only the run's own goroutine sets these.
+	unclean    atomic.Bool // the controller may hold unclean elections by itself
+	unsynced   atomic.Bool // records are acknowledged before they are synced
+	wantsSyncs atomic.Bool // the last request has set flush.messages to 1
+	keepsFiles atomic.Bool // deleted files stay for longer than by default
+
 	mu             sync.Mutex
 	retention      time.Duration
 	retentionBytes int64
 	segmentBytes   int64
 	delay          time.Duration
-	unclean        bool // the controller may hold unclean elections by itself
-	unsynced       bool // records are acknowledged before they are synced
-	wantsSyncs     bool // the last request has set flush.messages to 1
 	onlyDeleted    bool // its cleanup.policy has been just delete
-	keepsFiles     bool // deleted files stay for longer than by default
 }
 
 // risk is a set of causes of a loss that the manual allows.
@@ -119,12 +122,12 @@ func (a *allowances) note(key, value string) {
 	case key == cleanupPolicy && value == "delete":
 		a.onlyDeleted = true
 	case key == flushMessages:
-		a.unsynced = a.unsynced || number > 1
-		a.wantsSyncs = number == 1
+		a.unsynced.CompareAndSwap(false, number > 1)
+		a.wantsSyncs.Store(number == 1)
 	case key == uncleanElection && value == "true":
-		a.unclean = true
+		a.unclean.Store(true)
 	case key == "file.delete.delay.ms" && number > time.Minute.Milliseconds():
-		a.keepsFiles = true
+		a.keepsFiles.Store(true)
 	}
 }
 
@@ -145,39 +148,8 @@ func (a *allowances) largestValues() int {
 	return int(a.segmentBytes - a.segmentBytes/50 - overhead)
 }
 
-func (a *allowances) isUnsynced() bool {
-	a.mu.Lock()
-	defer a.mu.Unlock()
-	return a.unsynced
-}
-
-// isResumingSyncs reports whether the topic counts as unsynced, although the last request has asked for syncs.
-func (a *allowances) isResumingSyncs() bool {
-	a.mu.Lock()
-	defer a.mu.Unlock()
-	return a.unsynced && a.wantsSyncs
-}
-
-func (a *allowances) requireSyncs() {
-	a.mu.Lock()
-	defer a.mu.Unlock()
-	a.unsynced = false
-}
-
-func (a *allowances) keepsDeletedFiles() bool {
-	a.mu.Lock()
-	defer a.mu.Unlock()
-	return a.keepsFiles
-}
-
 func (a *allowances) shortestDelay() time.Duration {
 	a.mu.Lock()
 	defer a.mu.Unlock()
 	return a.delay
-}
-
-func (a *allowances) permitsUncleanElections() bool {
-	a.mu.Lock()
-	defer a.mu.Unlock()
-	return a.unclean
 }

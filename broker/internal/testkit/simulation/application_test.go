@@ -5,7 +5,6 @@ package simulation
 import (
 	"errors"
 	"fmt"
-	"strings"
 	"testing"
 	"time"
 
@@ -27,21 +26,14 @@ func onOneBroker(happen func(*run)) func(Options) Result {
 }
 
 func TestApplicationSurvivesFaultsOfASingleBroker(t *testing.T) {
-	names := passingFaults()
-	if *faults != "" {
-		names = strings.Split(*faults, ",")
-	}
 	for seed := range seedtest.Range(t, 1) {
 		t.Run(fmt.Sprint("seed=", seed), func(t *testing.T) {
-			result := simulate(t, onOneBroker(func(r *run) {
-				for _, name := range schedule(r.random, names, *maxFaults) {
+			mustPass(t, onOneBroker(func(r *run) {
+				for _, name := range schedule(r.random, faultsOr(passingFaults()), *maxFaults) {
 					r.survive(name)
 				}
 				r.checkApplication()
 			}), Options{Seed: seed})
-			if result.Violation != nil {
-				report(t, seed, result)
-			}
 		})
 	}
 }

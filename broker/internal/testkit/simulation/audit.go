@@ -4,6 +4,7 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"iter"
 	"math"
 	"slices"
 	"time"
@@ -17,6 +18,7 @@ import (
 
 const (
 	earliestOffset = -2
+	anyEpoch       = -1
 	// auditTimeout is for requests that may read from the remote store.
 	auditTimeout = 10 * time.Second
 	// maxRefetches is how often a damaged batch is fetched again before the audit starts over, and refetchPause the
@@ -47,6 +49,19 @@ type reading struct {
 type sighting struct {
 	offset int64
 	epoch  int32
+}
+
+// wholeBatches yields the batches of a log without verifying them, up to the first that is cut short or has no header.
+func wholeBatches(log []byte) iter.Seq2[batch.Header, []byte] {
+	return func(yield func(batch.Header, []byte) bool) {
+		for rest := log; ; {
+			header, err := batch.ReadHeader(rest)
+			if err != nil || header.Size() > len(rest) || !yield(header, rest[:header.Size()]) {
+				return
+			}
+			rest = rest[header.Size():]
+		}
+	}
 }
 
 // eachBatch verifies the batches of a log, and calls visit with a reader for the records of each.
@@ -269,41 +284,31 @@ func (r *run) audit(h *history, whole bool, risks risk) (int, error) {
 	if err != nil {
 		return 0, err
 	}
-	req := kafkatest.ListOffsetsRequest(h.topic, earliestOffset, h.index)
-	resp, err := ask[*kmsg.ListOffsetsResponse](r.ctx, r.admin, leader, auditTimeout, req)
+	start, err := r.admin.logStart(r.ctx, leader, anyEpoch, auditTimeout, h.partition)
 	if err != nil {
 		return 0, err
 	}
-	listed := resp.Topics[0].Partitions[0]
-	if listed.ErrorCode != 0 {
-		return 0, refusal(leader, listed.ErrorCode)
-	}
 	// A start that has gone back may have brought deleted records with it, and a loss may have taken audited ones.
-	got.whole = whole || risks != 0 || listed.Offset < max(h.start, h.trimRequested)
-	got.from = listed.Offset
+	got.whole = whole || risks != 0 || start < max(h.start, h.trimRequested)
+	got.from = start
 	if !got.whole {
 		got.from = max(got.from, h.end)
 	}
 	if err := r.readToEnd(leader, h.partition, &got); err != nil {
 		return 0, err
 	}
-	r.check(r.checkStart(h, min(listed.Offset, got.start), got.batches))
+	r.check(r.checkStart(h, min(start, got.start), got.batches))
 	return h.accept(got)
 }
 
 // take adds the whole batches of a response, up to the first that is damaged.
 func (r *reading) take(batches []byte) error {
-	for len(batches) > 0 {
-		header, err := batch.ReadHeader(batches)
-		if err != nil || header.Size() > len(batches) {
-			break // the next fetch has the whole batch
-		}
-		if err := batch.Verify(batches[:header.Size()]); err != nil {
+	for header, b := range wholeBatches(batches) { // the next fetch has all of one that is cut short
+		if err := batch.Verify(b); err != nil {
 			return fmt.Errorf("at offset %d: %w", r.end, err)
 		}
-		r.batches = append(r.batches, batches[:header.Size()]...)
+		r.batches = append(r.batches, b...)
 		r.end = header.LastOffset() + 1
-		batches = batches[header.Size():]
 	}
 	return nil
 }

@@ -12,7 +12,6 @@ import (
 	"strings"
 	"time"
 
-	"gregor/log/batch"
 	"gregor/log/vfs"
 )
 
@@ -114,12 +113,11 @@ func (n *node) readFrom(p *partition, offset int64) (log []byte, err error) {
 		}
 		log = append(log, content...)
 	}
-	for offset > 0 {
-		header, invalid := batch.ReadHeader(log)
-		if invalid != nil || header.LastOffset() >= offset || header.Size() > len(log) {
+	for header, b := range wholeBatches(log) {
+		if offset <= 0 || header.LastOffset() >= offset {
 			break
 		}
-		log = log[header.Size():]
+		log = log[len(b):]
 	}
 	return log, err
 }

@@ -11,6 +11,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"gregor/broker/internal/core/peers"
+	"gregor/broker/internal/testkit/kafkatest"
 	"gregor/broker/internal/testkit/simnet"
 	"gregor/internal/meta"
 )
@@ -107,6 +108,18 @@ func refusal(id int32, code int16) error {
 // metadata asks a node for all topics.
 func (s *session) metadata(ctx context.Context, id int32) (*kmsg.MetadataResponse, error) {
 	return ask[*kmsg.MetadataResponse](ctx, s, id, shortTimeout, kmsg.NewPtrMetadataRequest())
+}
+
+// logStart asks the leader of a partition in an epoch where its log starts.
+func (s *session) logStart(ctx context.Context, leader, epoch int32, timeout time.Duration, p *partition) (int64, error) {
+	req := kafkatest.ListOffsetsRequest(p.topic, earliestOffset, p.index)
+	req.Topics[0].Partitions[0].CurrentLeaderEpoch = epoch
+	resp, err := ask[*kmsg.ListOffsetsResponse](ctx, s, leader, timeout, req)
+	if err != nil {
+		return 0, err
+	}
+	listed := resp.Topics[0].Partitions[0]
+	return listed.Offset, refusal(leader, listed.ErrorCode)
 }
 
 // describe finds a partition in a response. It has no leader and no replicas if it is missing.

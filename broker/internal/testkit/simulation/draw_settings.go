@@ -5,7 +5,6 @@ import (
 	"maps"
 	"math/rand/v2"
 	"slices"
-	"strconv"
 	"strings"
 
 	"gregor/internal/config"
@@ -248,12 +247,6 @@ func (d *draw) drawTopicSettings(random *rand.Rand, name string, replicas int) m
 
 // fitTogether reports whether a topic can be created with settings, of which some limit others.
 func fitTogether(settings map[string]string) bool {
-	limit := func(key string) int64 {
-		if n, err := strconv.ParseInt(settings[key], 10, 64); err == nil && n >= 0 {
-			return n
-		}
-		return -1
-	}
 	for _, ascending := range [][]string{
 		{"min.compaction.lag.ms", "max.compaction.lag.ms"},
 		{"remote.copy.lag.ms", "local.retention.ms", retentionMs},
@@ -261,8 +254,8 @@ func fitTogether(settings map[string]string) bool {
 	} {
 		var limits []int64
 		for _, key := range ascending {
-			if limit(key) >= 0 {
-				limits = append(limits, limit(key))
+			if limit := limitIn(settings, key); limit != never {
+				limits = append(limits, limit)
 			}
 		}
 		if !slices.IsSorted(limits) {

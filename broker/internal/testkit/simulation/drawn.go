@@ -163,10 +163,10 @@ func (r *run) disturb(losesWrites bool) {
 	r.losesWrites = r.losesWrites || losesWrites
 	r.availability.suspend()
 	for _, t := range r.live {
-		if t.allowed.permitsUncleanElections() {
+		if t.allowed.unclean.Load() {
 			r.permitElection(t.name)
 		}
-		if r.losesWrites && t.allowed.isUnsynced() {
+		if r.losesWrites && t.allowed.unsynced.Load() {
 			r.allowLoss(t.name)
 		}
 	}

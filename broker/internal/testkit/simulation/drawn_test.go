@@ -7,7 +7,6 @@ import (
 	"iter"
 	"os"
 	"slices"
-	"strings"
 	"testing"
 
 	"gregor/internal/testkit/seedtest"
@@ -25,14 +24,7 @@ func drawnSeeds(t *testing.T) iter.Seq[uint64] {
 func TestDrawnSetups(t *testing.T) {
 	for seed := range drawnSeeds(t) {
 		t.Run(fmt.Sprint("seed=", seed), func(t *testing.T) {
-			o := Options{Seed: seed}
-			if *faults != "" {
-				o.Faults = strings.Split(*faults, ",")
-			}
-			result := simulate(t, RunDrawn, o)
-			if result.Violation != nil {
-				report(t, seed, result)
-			}
+			result := mustPass(t, RunDrawn, Options{Seed: seed, Faults: faultsOr(nil)})
 			t.Logf("%d responses were checked in %v", result.Responses, result.Lifetime)
 		})
 	}

@@ -97,7 +97,7 @@ func (r *run) checkElection(w warning, confirmed bool) error {
 	if !confirmed {
 		return nil
 	}
-	if !requested && !h.allowed.permitsUncleanElections() {
+	if !requested && !h.allowed.unclean.Load() {
 		return fmt.Errorf("%w: nobody has permitted one for %s", ErrNeedlessElection, h.name)
 	}
 	members, hasChanged := w["isr before"]
@@ -125,7 +125,7 @@ func (r *run) hasSettled(node string) bool {
 // couldLead reports whether nothing has harmed the log of a replica, or has kept the controller from asking about it.
 func (r *run) couldLead(node string, h *history) bool {
 	harmful := byDiskError | byFullDisk
-	if h.allowed.isUnsynced() {
+	if h.allowed.unsynced.Load() {
 		harmful |= byPowerCut
 	}
 	since := time.Now().Add(-settleTime)

@@ -133,7 +133,7 @@ func (e erasedRecord) mayStayIn(path string) bool {
 		}
 	}
 	if filepath.Ext(path) == ".deleted" || strings.HasSuffix(dir, "-delete") {
-		return e.topic.allowed.keepsDeletedFiles()
+		return e.topic.allowed.keepsFiles.Load()
 	}
 	_, isSetAside := log.KeptKindOf(filepath.Base(path))
 	return !e.deleted && (isSetAside || strings.HasSuffix(dir, "-stray"))

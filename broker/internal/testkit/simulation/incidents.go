@@ -194,7 +194,7 @@ type downtime struct {
 func (r *run) noteStop(n *node, err error) {
 	p := n.process
 	p.stoppedCleanly = err == nil
-	matters := slices.ContainsFunc(r.live, func(t *drawnTopic) bool { return t.allowed.isUnsynced() })
+	matters := slices.ContainsFunc(r.live, func(t *drawnTopic) bool { return t.allowed.unsynced.Load() })
 	// After a crash the broker still has doubts to store, for which a real disk has spare space and this one has not.
 	hasCrashed := r.incidents.present(n.name())&byCrash != 0
 	hasEnded := !errors.Is(err, context.DeadlineExceeded)

@@ -5,7 +5,6 @@ package simulation
 import (
 	"flag"
 	"fmt"
-	"strings"
 	"testing"
 
 	"gregor/internal/testkit/seedtest"
@@ -16,16 +15,10 @@ var application = flag.Bool("application", true, "whether TestSoundCoreServes ru
 func TestSoundCoreServes(t *testing.T) {
 	for seed := range seedtest.Range(t, 2) {
 		t.Run(fmt.Sprint("seed=", seed), func(t *testing.T) {
-			o := Options{Seed: seed, Application: *application}
-			if *faults != "" {
-				o.Faults = strings.Split(*faults, ",")
+			o := Options{Seed: seed, Application: *application, Faults: faultsOr(nil)}
+			if result := mustPass(t, RunLiveness, o); result.Violation == nil {
+				t.Logf("seed %d: the longest wait of a producer is %v", seed, result.Faults[0].LongestWait)
 			}
-			result := simulate(t, RunLiveness, o)
-			if result.Violation != nil {
-				report(t, seed, result)
-				return
-			}
-			t.Logf("seed %d: the longest wait of a producer is %v", seed, result.Faults[0].LongestWait)
 		})
 	}
 }

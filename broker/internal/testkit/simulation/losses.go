@@ -77,9 +77,9 @@ func (r *run) requireResumedSyncs() {
 	}
 	for _, t := range r.live {
 		// The request may have failed, or an earlier one may have taken effect after it.
-		if t.allowed.isResumingSyncs() && r.awaitPolicy(t.name).syncs {
+		if t.allowed.unsynced.Load() && t.allowed.wantsSyncs.Load() && r.awaitPolicy(t.name).syncs {
 			r.journal.printf("%s must sync again", t.name)
-			t.allowed.requireSyncs()
+			t.allowed.unsynced.Store(false)
 		}
 	}
 }
@@ -111,7 +111,7 @@ func (r *run) mayHaveShortened(t *drawnTopic, h *history, causes cause) bool {
 // causesOfLoss returns the causes for which a partition may have lost its end in this round.
 func (r *run) causesOfLoss(t *drawnTopic, h *history) risk {
 	happened := r.disaster
-	if h.allowed.isUnsynced() && r.mayHaveShortened(t, h, byPowerCut|byDiskError) {
+	if h.allowed.unsynced.Load() && r.mayHaveShortened(t, h, byPowerCut|byDiskError) {
 		happened |= ofUnsyncedWrites
 	}
 	if r.mayHaveShortened(t, h, byDamage) {

@@ -20,9 +20,7 @@ func TestApplicationSurvivesMoves(t *testing.T) {
 	for seed := range seedtest.Range(t, 6) {
 		move := names[seed%uint64(len(names))]
 		t.Run(fmt.Sprint("seed=", seed, "/", move), func(t *testing.T) {
-			if result := simulate(t, RunMoves, Options{Seed: seed, Move: move}); result.Violation != nil {
-				report(t, seed, result)
-			}
+			mustPass(t, RunMoves, Options{Seed: seed, Move: move})
 		})
 	}
 }

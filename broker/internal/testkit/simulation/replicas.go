@@ -57,15 +57,12 @@ func (d dueEnds) dropInFlight(partition string, logs [][]byte) {
 
 // batchesBelow returns the start of a log up to an offset, and where that ends. It keeps what it cannot read.
 func batchesBelow(log []byte, offset int64) (below []byte, end int64) {
-	for rest := log; len(rest) > 0; {
-		header, err := batch.ReadHeader(rest)
-		if err != nil || header.Size() > len(rest) {
-			break
-		}
+	size := 0
+	for header, b := range wholeBatches(log) {
 		if header.BaseOffset >= offset {
-			return log[:len(log)-len(rest)], end
+			return log[:size], end
 		}
-		rest, end = rest[header.Size():], header.LastOffset()+1
+		size, end = size+len(b), header.LastOffset()+1
 	}
 	return log, end
 }
@@ -125,10 +122,8 @@ func (r *run) compareReplicas(p *partition, replicas []int32, due dueEnds) error
 		return nil // its old records change, and stay few
 	}
 	// The last batch is read again, so that a replica which lacks everything new cannot pass as the end of another.
-	for len(previousLog) > 0 {
-		header, _ := batch.ReadHeader(previousLog) // it has been verified
+	for header := range wholeBatches(previousLog) {
 		r.agreedUpTo[p.String()] = header.BaseOffset
-		previousLog = previousLog[header.Size():]
 	}
 	return nil
 }

@@ -72,10 +72,7 @@ func TestBackupMakesFewRequests(t *testing.T) {
 		if seed%50 == 49 { // a cluster is too costly for every run
 			nodes = 3
 		}
-		result := simulate(t, func(o Options) Result { return countRequests(t, o, nodes) }, Options{Seed: seed})
-		if result.Violation != nil {
-			report(t, seed, result)
-		}
+		mustPass(t, func(o Options) Result { return countRequests(t, o, nodes) }, Options{Seed: seed})
 	}
 }
 

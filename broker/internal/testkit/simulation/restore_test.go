@@ -26,10 +26,7 @@ func TestApplicationSurvivesTheLossOfAllDisks(t *testing.T) {
 			if seed%2 == 0 { // moments expire and packs are rewritten within the run
 				o.Settings = map[string]string{"gregor.backup.retention.ms": "60000"}
 			}
-			result := simulate(t, func(o Options) Result { return RunRestores(o, sizes...) }, o)
-			if result.Violation != nil {
-				report(t, seed, result)
-			}
+			result := mustPass(t, func(o Options) Result { return RunRestores(o, sizes...) }, o)
 			t.Logf("%+v in %v", result.Totals, result.Lifetime)
 		})
 	}

@@ -262,11 +262,7 @@ func (w *world) newCluster(nodes int, store *memstore.Store) *run {
 
 // startNodes starts those that are down.
 func (r *run) startNodes() {
-	for _, n := range r.nodes {
-		if n.process == nil {
-			r.start(n)
-		}
-	}
+	r.starting(r.nodes...)()
 	r.awaitWhole(recoveryTime)
 }
 

@@ -54,6 +54,24 @@ func simulate(t *testing.T, run func(Options) Result, o Options) (result Result)
 	return result
 }
 
+// mustPass is simulate for a run that must have no violation.
+func mustPass(t *testing.T, run func(Options) Result, o Options) Result {
+	t.Helper()
+	result := simulate(t, run, o)
+	if result.Violation != nil {
+		report(t, o.Seed, result)
+	}
+	return result
+}
+
+// faultsOr returns those of the flag -faults, or else the usual ones.
+func faultsOr(usual []string) []string {
+	if *faults == "" {
+		return usual
+	}
+	return strings.Split(*faults, ",")
+}
+
 func report(t *testing.T, seed uint64, result Result) {
 	t.Helper()
 	if *logDir == "" {
@@ -76,15 +94,10 @@ func TestClusterSurvivesFaults(t *testing.T) {
 	count, longest := 0, map[string]time.Duration{}
 	for seed := range seedtest.Range(t, 1) {
 		t.Run(fmt.Sprint("seed=", seed), func(t *testing.T) {
-			o := Options{Seed: seed, Application: true, Readers: true, Faults: survivedAlone(), MaxFaults: *maxFaults}
-			if *faults != "" {
-				o.Faults = strings.Split(*faults, ",")
-			}
-			result := simulate(t, Run, o)
+			o := Options{Seed: seed, Application: true, Readers: true, Faults: faultsOr(survivedAlone()), MaxFaults: *maxFaults}
+			result := mustPass(t, Run, o)
 			allFaults := *faults == "" && *maxFaults == 0
-			if result.Violation != nil {
-				report(t, seed, result)
-			} else if allFaults && (result.Compacted == 0 || !result.Offloaded) {
+			if result.Violation == nil && allFaults && (result.Compacted == 0 || !result.Offloaded) {
 				t.Error("the run has not exercised both compaction and the remote store")
 			}
 			if result.Violation == nil && allFaults && result.FetchesAhead == 0 {
@@ -104,10 +117,7 @@ func TestClusterSurvivesFaults(t *testing.T) {
 }
 
 func TestPowerCutIsSurvivedThroughTheCommitLog(t *testing.T) {
-	result := simulate(t, Run, Options{Seed: seedtest.One(t), Faults: []string{"blackout", "blackout"}})
-	if result.Violation != nil {
-		report(t, seedtest.One(t), result)
-	}
+	result := mustPass(t, Run, Options{Seed: seedtest.One(t), Faults: []string{"blackout", "blackout"}})
 	if !strings.Contains(result.Log, "records are restored from the commit log") {
 		t.Error("no start has needed the commit log")
 	}
@@ -115,10 +125,7 @@ func TestPowerCutIsSurvivedThroughTheCommitLog(t *testing.T) {
 
 func TestASeedChoosesTheSameFaultsAndNodes(t *testing.T) {
 	choices := func() (chosen []string) {
-		result := simulate(t, Run, Options{Seed: seedtest.One(t), Faults: []string{"blackout", "new-node", "kill"}})
-		if result.Violation != nil {
-			report(t, seedtest.One(t), result)
-		}
+		result := mustPass(t, Run, Options{Seed: seedtest.One(t), Faults: []string{"blackout", "new-node", "kill"}})
 		for _, f := range result.Faults {
 			chosen = append(chosen, fmt.Sprint(f.Name, " of node ", f.Node))
 		}

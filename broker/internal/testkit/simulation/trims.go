@@ -41,17 +41,11 @@ func (r *run) watchTrims() {
 
 // readFirst returns the first batches that a leader serves in its epoch.
 func (r *run) readFirst(s *session, p *partition, d kmsg.MetadataResponseTopicPartition) (reading, error) {
-	req := kafkatest.ListOffsetsRequest(p.topic, earliestOffset, p.index)
-	req.Topics[0].Partitions[0].CurrentLeaderEpoch = d.LeaderEpoch
-	resp, err := ask[*kmsg.ListOffsetsResponse](r.ctx, s, d.Leader, shortTimeout, req)
+	start, err := s.logStart(r.ctx, d.Leader, d.LeaderEpoch, shortTimeout, p)
 	if err != nil {
 		return reading{}, err
 	}
-	listed := resp.Topics[0].Partitions[0]
-	if err := refusal(d.Leader, listed.ErrorCode); err != nil {
-		return reading{}, err
-	}
-	fetch := kafkatest.FetchRequest(p.topic, p.index, listed.Offset, 0)
+	fetch := kafkatest.FetchRequest(p.topic, p.index, start, 0)
 	fetch.Topics[0].Partitions[0].CurrentLeaderEpoch = d.LeaderEpoch
 	fetch.Topics[0].Partitions[0].PartitionMaxBytes = 1 // which gets one whole batch
 	fetched, err := ask[*kmsg.FetchResponse](r.ctx, s, d.Leader, shortTimeout, fetch)
@@ -59,7 +53,7 @@ func (r *run) readFirst(s *session, p *partition, d kmsg.MetadataResponseTopicPa
 		return reading{}, err
 	}
 	got := fetched.Topics[0].Partitions[0]
-	return reading{batches: got.RecordBatches, from: listed.Offset}, refusal(d.Leader, got.ErrorCode)
+	return reading{batches: got.RecordBatches, from: start}, refusal(d.Leader, got.ErrorCode)
 }
 
 // checkTrimmed requires that a reading has no record beyond which a trim was acknowledged.

@@ -54,12 +54,7 @@ func (r *run) policyOf(topic string) (policy, error) {
 	for _, c := range resp.Resources[0].Configs {
 		values[c.Name] = kafkatest.Text(c.Value)
 	}
-	limit := func(key string) int64 {
-		if n, err := strconv.ParseInt(values[key], 10, 64); err == nil && n >= 0 {
-			return n
-		}
-		return never
-	}
+	limit := func(key string) int64 { return limitIn(values, key) }
 	p := policy{
 		deletes: strings.Contains(values[cleanupPolicy], "delete"), compacts: strings.Contains(values[cleanupPolicy], "compact"),
 		retentionMs: limit(retentionMs), retentionBytes: limit(retentionBytes),
@@ -68,6 +63,14 @@ func (r *run) policyOf(topic string) (policy, error) {
 	}
 	p.dirtyRatio, err = strconv.ParseFloat(values["min.cleanable.dirty.ratio"], 64)
 	return p, errors.Join(refusal(node, resp.Resources[0].ErrorCode), err)
+}
+
+// limitIn returns the number that a key has in some settings, or never if it is missing or negative.
+func limitIn(settings map[string]string, key string) int64 {
+	if n, err := strconv.ParseInt(settings[key], 10, 64); err == nil && n >= 0 {
+		return n
+	}
+	return never
 }
 
 func (r *run) awaitPolicy(topic string) (p policy) {
@@ -100,13 +103,11 @@ func (h *history) readSegments(n *node) (segments []storedSegment) {
 	for _, name := range names {
 		content, _ := vfs.ReadFile(n.disk.stored, name, math.MaxInt32) // it may just have been deleted
 		s := storedSegment{ageMs: math.MaxInt64}
-		for {
-			header, err := batch.ReadHeader(content)
-			if err != nil || header.Size() > len(content) || reader.Reset(content[:header.Size()], 0) != nil {
+		for header, b := range wholeBatches(content) {
+			if reader.Reset(b, 0) != nil {
 				break
 			}
-			content = content[header.Size():]
-			s.bytes += int64(header.Size())
+			s.bytes += int64(len(b))
 			s.ageMs = min(s.ageMs, time.Now().UnixMilli()-header.MaxTimestamp)
 			for record := (batch.Record{}); reader.Next(&record); {
 				name, _ := record.Headers.Lookup(nameHeader)
