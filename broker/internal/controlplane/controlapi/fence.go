@@ -21,6 +21,10 @@ const NoBrokerEpoch = -1
 // the creation of a topic waits for a broker.
 const overdueAfter = time.Second
 
+// catchUpTime is how long the broker still counts as behind after such a request. The changes that have waited arrive
+// only then, and their requests are either done or overdue by the end of this time.
+const catchUpTime = 2 * overdueAfter
+
 // Fence rejects requests of an outdated controller, and those meant for another registration of this broker. It also
 // keeps an outdated controller's list of brokers out of the cluster cache.
 type Fence struct {
@@ -30,7 +34,7 @@ type Fence struct {
 	brokerEpoch atomic.Int64
 	informed    chan struct{}
 	informOnce  sync.Once
-	overdue     atomic.Int32 // requests in progress for longer than overdueAfter
+	overdue     atomic.Int32 // requests that take longer than overdueAfter, until catchUpTime after their end
 
 	mu              sync.Mutex
 	controllerEpoch int32 // the newest seen
@@ -58,8 +62,8 @@ func (f *Fence) Informed() <-chan struct{} { return f.informed }
 // SetInformed records that a controller's brokers and topics have been applied.
 func (f *Fence) SetInformed() { f.informOnce.Do(func() { close(f.informed) }) }
 
-// Behind reports whether a controller's request is taking long, as on a slow disk or while the quorum elects a leader.
-// The controller's later changes wait behind it.
+// Behind reports whether a controller's request is taking long or has just done so, as on a slow disk or while the
+// quorum elects a leader. The controller's later changes wait behind it.
 func (f *Fence) Behind() bool { return f.overdue.Load() > 0 }
 
 // beginRequest counts a request as overdue unless end is called in time.
@@ -67,7 +71,7 @@ func (f *Fence) beginRequest() (end func()) {
 	late := time.AfterFunc(overdueAfter, func() { f.overdue.Add(1) })
 	return func() {
 		if !late.Stop() {
-			f.overdue.Add(-1)
+			time.AfterFunc(catchUpTime, func() { f.overdue.Add(-1) })
 		}
 	}
 }

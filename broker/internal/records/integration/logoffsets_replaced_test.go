@@ -4,10 +4,12 @@ import (
 	"fmt"
 	"sync/atomic"
 	"testing"
+	"time"
 
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"gregor/broker/internal/replication/transfer"
 	"gregor/broker/internal/testkit/brokertest"
 	"gregor/broker/internal/testkit/kafkatest"
 	"gregor/internal/meta"
@@ -80,9 +82,21 @@ func TestLeaderThatIsBeingMovedConfirmsItsEnd(t *testing.T) {
 		successor := c.Brokers[2].Dial()
 		waittest.For(t, func() bool { return successor.Produce("t", 0, value).ErrorCode == 0 })
 
-		r := kafkatest.ListOffsetsRequest("t", kafkatest.TimeLatest, 0)
-		if got := kafkatest.Do[*kmsg.ListOffsetsResponse](old, 7, r).Topics[0].Partitions[0]; got.ErrorCode == 0 {
-			t.Errorf("the former leader lists the end %d, although writes up to 2 were acknowledged", got.Offset)
+		// The disk outlasts the time for which the controller has prepared the move.
+		moved := time.Now()
+		waittest.For(t, func() bool {
+			isLate := time.Since(moved) > transfer.MaxWait+transfer.Window
+			r := kafkatest.ListOffsetsRequest("t", kafkatest.TimeLatest, 0)
+			if got := kafkatest.Do[*kmsg.ListOffsetsResponse](old, 7, r).Topics[0].Partitions[0]; got.ErrorCode == 0 {
+				t.Fatalf("after %v, the former leader lists the end %d, although writes up to 2 were acknowledged",
+					time.Since(moved), got.Offset)
+			}
+			return isLate
+		})
+		write := kafkatest.ProduceRequest("t", 0, 1, value)
+		write.TimeoutMillis = 100
+		if got := kafkatest.Do[*kmsg.ProduceResponse](old, 7, write).Topics[0].Partitions[0]; got.ErrorCode == 0 {
+			t.Errorf("the former leader acknowledges offset %d with acks=1, which its successor has used", got.BaseOffset)
 		}
 	})
 }

@@ -20,11 +20,17 @@ func (p *Partition) Acknowledge(end int64) bool {
 // InTransfer reports whether the leadership is about to move, or has moved without this broker knowing it yet.
 func (p *Partition) InTransfer() bool {
 	ends := p.transferEnds.Load()
-	return ends != nil && time.Now().Before(*ends)
+	if ends == nil {
+		return false
+	}
+	// The passing of time shows that no move has happened only if this broker would have heard of one.
+	behind := p.manager.behind
+	return time.Now().Before(*ends) || (behind != nil && behind())
 }
 
-// BeginTransfer prepares a planned change of leader: Acknowledge reports false for the time d. Once the high watermark
-// has reached the returned offset, every acknowledged record is on all in-sync replicas.
+// BeginTransfer prepares a planned change of leader: Acknowledge reports false for the time d, and after that while the
+// broker is behind the controller. Once the high watermark has reached the returned offset, every acknowledged record
+// is on all in-sync replicas.
 func (p *Partition) BeginTransfer(d time.Duration) (end int64) {
 	p.transferEnds.Store(new(time.Now().Add(d)))
 	return p.acknowledged.Load()

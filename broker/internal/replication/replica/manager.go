@@ -51,6 +51,7 @@ type Manager struct {
 	observers []Observer
 	peers     *Peers                                      // nil without a cluster
 	catchUp   func(context.Context) error                 // nil without a cluster
+	behind    func() bool                                 // nil without a cluster
 	holds     func(topic string, conf *config.Topic) bool // see HoldCleanup
 
 	keepProducersMs atomic.Int64 // see KeepProducers
@@ -112,6 +113,10 @@ func (m *Manager) Open(
 // SetCatchUp sets the function that waits until this broker reads all that the controller has written to the metadata.
 // It must be called before the broker joins a cluster.
 func (m *Manager) SetCatchUp(wait func(context.Context) error) { m.catchUp = wait }
+
+// SetBehind sets the function that reports whether changes of the controller may be waiting for this broker. It must be
+// called before the broker joins a cluster.
+func (m *Manager) SetBehind(behind func() bool) { m.behind = behind }
 
 // Catalog returns the catalog that m changes.
 func (m *Manager) Catalog() *Catalog { return m.catalog }
