@@ -16,6 +16,7 @@ import (
 	"gregor/internal/problem"
 	"gregor/internal/testkit/waittest"
 	"gregor/log"
+	"gregor/log/batch"
 )
 
 func (s *site) snapshot(dir string) (putBack func()) {
@@ -131,6 +132,35 @@ func TestOldCopyFollowsTheTrimsOfItsBackup(t *testing.T) {
 			s.want("records", s.values(b, "t"), want)
 		})
 	}
+}
+
+func TestLogThatIsEmptyFromInsideABatchCatchesUpFromTheBucket(t *testing.T) {
+	brokertest.Run(t, func(t testing.TB) {
+		s, dir := newContinuousSite(t), t.TempDir()
+		boot := func() *brokertest.Broker {
+			return brokertest.New(t, broker.Config{}, dir, s.settings()...).MustStart()
+		}
+		b := boot()
+		b.Dial().CreateTopic("t", 1, "flush.messages", "1000")
+		b.Kill()
+		putBack := s.snapshot(filepath.Join(dir, "t-0"))
+
+		// A power cut takes all records, but not the start that a trim has set.
+		b = boot()
+		now := kafkatest.NowMillis()
+		both := kafkatest.Batch(t, batch.None, kafkatest.NewRecord("a", "a", now), kafkatest.NewRecord("b", "b", now))
+		s.want("produce", b.Dial().Produce("t", 0, both).ErrorCode, 0)
+		s.awaitBackup()
+		trimmed := kafkatest.Do[*kmsg.DeleteRecordsResponse](b.Dial(), 2, kafkatest.DeleteRecordsRequest("t", 0, 1))
+		s.want("log start", trimmed.Topics[0].Partitions[0].LowWatermark, "1")
+		b.Kill()
+		putBack()
+		s.must(os.Remove(filepath.Join(dir, "gregor-sync-points"))) // it is not synced either
+		b = boot()
+		s.want("records", s.values(b, "t"), "[b]")
+		b.Kill()
+		s.want("records after a restart", s.values(boot(), "t"), "[b]")
+	})
 }
 
 func TestOldCopyOfADirectoryCatchesUpFromTheBucket(t *testing.T) {

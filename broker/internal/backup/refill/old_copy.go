@@ -2,6 +2,7 @@ package refill
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"math"
 	"slices"
@@ -89,19 +90,21 @@ func (r *Refiller) openKnown(ctx context.Context, store objectstore.Store) (sour
 	return s, err
 }
 
-// catchUpOldCopy only appends, because a log that differs from the backup may have records that nothing else has.
+// catchUpOldCopy only appends to a log with records, because if it differs from the backup, nothing else may have them.
 func (r *Refiller) catchUpOldCopy(ctx context.Context, s source, t target, storedEnd int64) error {
-	empty := t.log.EndOffset() == 0
-	if empty && !r.syncsLate(s, t.Topic) {
+	if t.log.EndOffset() == 0 && !r.syncsLate(s, t.Topic) {
 		return r.fillLost(ctx, s, t)
 	}
 	defer r.warnIfSkipped(t, storedEnd)
 	t.follower = t.log.Follow(math.MaxInt32)
+	isEmpty := t.log.EndOffset() == t.log.StartOffset()
 	p, err := s.plan(ctx, t)
-	if err == nil && empty {
-		err = r.replace(ctx, s, t, p, nil)
-	} else if err == nil {
+	if err == nil {
 		err = extend(ctx, s, t, p)
+	}
+	if isEmpty && errors.Is(err, errNoPrefix) {
+		keepStart(p, t.log)
+		err = r.replace(ctx, s, t, p, nil)
 	}
 	if err == nil { // only now is it known that the backup's trims were of these records
 		err = r.followStart(t, p)
