@@ -2,7 +2,6 @@ package discovery
 
 import (
 	"context"
-	"sync/atomic"
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 
@@ -33,11 +32,12 @@ type Handlers struct {
 	// AutoCreate creates a missing topic if the client and the broker allow it, or returns the error for the client.
 	AutoCreate func(ctx context.Context, req api.Request, name string, clientAllows bool) error
 
-	askingBehind atomic.Int32 // see maxAskingBehind
+	turns chan struct{} // has a token for each request that has a turn; see maxAskingBehind
 }
 
-// Routes returns the APIs that h serves on every broker.
+// Routes returns the APIs that h serves on every broker. Call it once.
 func (h *Handlers) Routes() []api.Route {
+	h.turns = make(chan struct{}, maxAskingBehind)
 	return []api.Route{
 		{Key: kmsg.Metadata, MaxVersion: 13, Handle: api.Respond(h.handleMetadata)},
 		{Key: kmsg.DescribeCluster, MaxVersion: 2, Handle: api.Respond(h.handleDescribeCluster)},

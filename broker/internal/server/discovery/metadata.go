@@ -3,6 +3,7 @@ package discovery
 import (
 	"context"
 	"slices"
+	"time"
 
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
@@ -38,13 +39,25 @@ func (h *Handlers) handleMetadata(ctx context.Context, req api.Request, r *kmsg.
 	// This includes gregor's commands, which are not sent away. Brokers get its own view, or two could ask each other.
 	outdated := h.Gate.MayBeOutdated() && !req.FromBroker
 	var found []foundTopic
+	for _, in := range distinctTopics(r) {
+		t, err := h.findTopic(ctx, req, r, in, outdated)
+		found = append(found, foundTopic{topic: t, requested: in, err: err})
+	}
+	asksOther := outdated
+	if !outdated && h.Behind() && !req.FromBroker && (asksForAll(r) || len(found) > 0) {
+		// The turn begins here so that it includes no creation of a topic, and a request that waits holds no response.
+		var cancel context.CancelFunc
+		ctx, cancel = context.WithTimeout(ctx, otherBrokerWait)
+		defer cancel()
+		select {
+		case h.turns <- struct{}{}:
+			defer func() { <-h.turns }()
+			asksOther = true
+		case <-time.After(turnWait):
+		}
+	}
 	if asksForAll(r) {
 		found = h.visibleTopics(req)
-	} else {
-		for _, in := range distinctTopics(r) {
-			t, err := h.findTopic(ctx, req, r, in, outdated)
-			found = append(found, foundTopic{topic: t, requested: in, err: err})
-		}
 	}
 
 	// One snapshot serves the whole response, so that every leader is among its brokers. It is taken only now because
@@ -69,13 +82,8 @@ func (h *Handlers) handleMetadata(ctx context.Context, req api.Request, r *kmsg.
 			resp.Topics[i] = describeTopic(req, r, f.topic, live, away)
 		}
 	}
-	if outdated {
+	if asksOther {
 		h.updateFromOtherBroker(ctx, req, r, live, resp)
-	} else if h.Behind() && !req.FromBroker {
-		defer h.askingBehind.Add(-1)
-		if h.askingBehind.Add(1) <= maxAskingBehind {
-			h.updateFromOtherBroker(ctx, req, r, live, resp)
-		}
 	}
 	return resp
 }

@@ -14,11 +14,14 @@ import (
 )
 
 const (
-	// otherBrokerWait bounds the request of askOtherBroker.
+	// otherBrokerWait bounds the request of askOtherBroker, including the wait for a turn.
 	otherBrokerWait = time.Second
 	// maxAskingBehind is how many requests to a broker that is behind ask another one at a time. A large change of
 	// leaders makes all brokers slow and all clients ask, and must not send them all to the controller.
 	maxAskingBehind = 16
+	// turnWait is how long further requests wait for a turn. It leaves time for the response, because a request that
+	// times out costs a connection.
+	turnWait = otherBrokerWait / 2
 )
 
 // updateFromOtherBroker adds what a working broker knows to the response of one that may lack the controller's changes.
@@ -28,7 +31,8 @@ func (h *Handlers) updateFromOtherBroker(
 	question := kmsg.NewPtrMetadataRequest()
 	described := map[string]int{} // indexes into resp.Topics
 	for i, t := range resp.Topics {
-		if len(t.Partitions) > 0 || t.ErrorCode == kerr.UnknownTopicOrPartition.Code { // the client may describe it
+		// The client may describe these topics. The question creates none.
+		if len(t.Partitions) > 0 || t.ErrorCode == kerr.UnknownTopicOrPartition.Code || onlyCreationDenied(req, &t) {
 			question.Topics = append(question.Topics, kmsg.MetadataRequestTopic{Topic: t.Topic})
 			described[*t.Topic] = i
 		}
@@ -51,6 +55,13 @@ func (h *Handlers) updateFromOtherBroker(
 			updatePartitions(req, r, live, &resp.Topics[i], theirs)
 		}
 	}
+}
+
+// onlyCreationDenied reports whether t was requested by name and is missing here, and the client may describe it but
+// not create it.
+func onlyCreationDenied(req api.Request, t *kmsg.MetadataResponseTopic) bool {
+	return t.ErrorCode == kerr.TopicAuthorizationFailed.Code && t.TopicID == [16]byte{} &&
+		req.May(api.Describe, api.Topic(*t.Topic))
 }
 
 // unknownHere describes a topic that only the other broker knows. That broker shows its hidden topics to this one, so
