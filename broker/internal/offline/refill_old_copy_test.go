@@ -135,32 +135,39 @@ func TestOldCopyFollowsTheTrimsOfItsBackup(t *testing.T) {
 }
 
 func TestLogThatIsEmptyFromInsideABatchCatchesUpFromTheBucket(t *testing.T) {
-	brokertest.Run(t, func(t testing.TB) {
-		s, dir := newContinuousSite(t), t.TempDir()
-		boot := func() *brokertest.Broker {
-			return brokertest.New(t, broker.Config{}, dir, s.settings()...).MustStart()
-		}
-		b := boot()
-		b.Dial().CreateTopic("t", 1, "flush.messages", "1000")
-		b.Kill()
-		putBack := s.snapshot(filepath.Join(dir, "t-0"))
+	for name, settings := range map[string][]string{"plain": nil, "tiered": tiered()} {
+		brokertest.Subtest(t, name, func(t testing.TB) {
+			s, dir := newContinuousSite(t), t.TempDir()
+			boot := func() *brokertest.Broker {
+				return brokertest.New(t, broker.Config{}, dir, s.settings()...).MustStart()
+			}
+			b := boot()
+			b.Dial().CreateTopic("t", 1, append(settings, "flush.messages", "1000")...)
+			if settings != nil {
+				s.write(b, "abc")
+			}
+			b.Kill()
+			putBack := s.snapshot(filepath.Join(dir, "t-0"))
 
-		// A power cut takes all records, but not the start that a trim has set.
-		b = boot()
-		now := kafkatest.NowMillis()
-		both := kafkatest.Batch(t, batch.None, kafkatest.NewRecord("a", "a", now), kafkatest.NewRecord("b", "b", now))
-		s.want("produce", b.Dial().Produce("t", 0, both).ErrorCode, 0)
-		s.awaitBackup()
-		trimmed := kafkatest.Do[*kmsg.DeleteRecordsResponse](b.Dial(), 2, kafkatest.DeleteRecordsRequest("t", 0, 1))
-		s.want("log start", trimmed.Topics[0].Partitions[0].LowWatermark, "1")
-		b.Kill()
-		putBack()
-		s.must(os.Remove(filepath.Join(dir, "gregor-sync-points"))) // it is not synced either
-		b = boot()
-		s.want("records", s.values(b, "t"), "[b]")
-		b.Kill()
-		s.want("records after a restart", s.values(boot(), "t"), "[b]")
-	})
+			// A power cut takes the new records, but not the start that a trim has set.
+			b = boot()
+			now := kafkatest.NowMillis()
+			both := kafkatest.Batch(t, batch.None, kafkatest.NewRecord("d", "d", now), kafkatest.NewRecord("e", "e", now))
+			written := b.Dial().Produce("t", 0, both)
+			s.want("produce", written.ErrorCode, 0)
+			s.awaitBackup()
+			trim := kafkatest.DeleteRecordsRequest("t", 0, written.BaseOffset+1)
+			trimmed := kafkatest.Do[*kmsg.DeleteRecordsResponse](b.Dial(), 2, trim)
+			s.want("log start", trimmed.Topics[0].Partitions[0].LowWatermark, written.BaseOffset+1)
+			b.Kill()
+			putBack()
+			s.must(os.Remove(filepath.Join(dir, "gregor-sync-points"))) // it is not synced either
+			b = boot()
+			s.want("records", s.values(b, "t"), "[e]")
+			b.Kill()
+			s.want("records after a restart", s.values(boot(), "t"), "[e]")
+		})
+	}
 }
 
 func TestOldCopyOfADirectoryCatchesUpFromTheBucket(t *testing.T) {

@@ -97,14 +97,15 @@ func (r *Refiller) catchUpOldCopy(ctx context.Context, s source, t target, store
 	}
 	defer r.warnIfSkipped(t, storedEnd)
 	t.follower = t.log.Follow(math.MaxInt32)
-	isEmpty := t.log.EndOffset() == t.log.StartOffset()
+	start := t.log.StartOffset()
+	isEmpty := start == t.log.EndOffset()
 	p, err := s.plan(ctx, t)
 	if err == nil {
 		err = extend(ctx, s, t, p)
 	}
 	if isEmpty && errors.Is(err, errNoPrefix) {
-		keepStart(p, t.log)
-		err = r.replace(ctx, s, t, p, nil)
+		// The log's own start may be the only record of the last trim.
+		err = r.replace(ctx, s, t, p, func(l *log.Log) error { return l.MoveStart(start) })
 	}
 	if err == nil { // only now is it known that the backup's trims were of these records
 		err = r.followStart(t, p)

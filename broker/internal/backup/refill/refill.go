@@ -127,13 +127,6 @@ func (s source) plan(ctx context.Context, id target) (*seed.Plan, error) {
 	return p, err
 }
 
-// keepStart leaves out of a plan what a log has deleted since the backup.
-func keepStart(p *seed.Plan, l *log.Log) {
-	if p.Segments == nil { // otherwise the leader inherits the start from __remote_log_metadata
-		p.Start = max(p.Start, min(l.StartOffset(), l.FirstMissing(0)))
-	}
-}
-
 // replace gives a log the records of a plan, and what complete, unless it is nil, appends to them.
 func (r *Refiller) replace(ctx context.Context, s source, t target, p *seed.Plan, complete func(*log.Log) error) error {
 	size := p.Extents(p.LocalStart()).Bytes()

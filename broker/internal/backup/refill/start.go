@@ -146,7 +146,9 @@ func (r *Refiller) fillLost(ctx context.Context, s source, t target) error {
 		defer r.warnIfSkipped(t, max(p.End, t.log.EndOffset()))
 	}
 	if err == nil && makesUpFor(p, t.log) {
-		keepStart(p, t.log)
+		if p.Segments == nil { // otherwise the leader inherits the start from __remote_log_metadata
+			p.Start = max(p.Start, min(t.log.StartOffset(), t.log.FirstMissing(0)))
+		}
 		t.follower = t.log.Follow(math.MaxInt32)
 		if err = r.replace(ctx, s, t, p, func(l *log.Log) error { return s.complete(l, t, p) }); err == nil {
 			r.logFilled(s, t, p)
