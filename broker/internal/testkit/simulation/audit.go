@@ -280,7 +280,7 @@ func firstRecord(log []byte) int64 {
 // audit reads what is new in a partition, or all of it, and checks it. It returns how many records were lost.
 func (r *run) audit(h *history, whole bool, risks risk) (int, error) {
 	got := reading{began: time.Now(), risks: risks, risksEnd: r.repairedAt, journal: r.journal}
-	leader, err := r.admin.findLeader(r.ctx, h.partition)
+	leader, _, err := r.admin.findLeader(r.ctx, h.partition)
 	if err != nil {
 		return 0, err
 	}

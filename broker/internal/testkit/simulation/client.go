@@ -133,15 +133,15 @@ func describe(m *kmsg.MetadataResponse, p *partition) kmsg.MetadataResponseTopic
 	return kmsg.MetadataResponseTopicPartition{Leader: -1}
 }
 
-// findLeader asks the next node who leads a partition.
-func (s *session) findLeader(ctx context.Context, p *partition) (int32, error) {
+// findLeader asks the next node who leads a partition, and in which epoch.
+func (s *session) findLeader(ctx context.Context, p *partition) (leader, epoch int32, err error) {
 	id := s.anyNode()
 	m, err := s.metadata(ctx, id)
 	if err != nil {
-		return -1, err
+		return -1, -1, err
 	}
-	if leader := describe(m, p).Leader; leader >= 0 {
-		return leader, nil
+	if found := describe(m, p); found.Leader >= 0 {
+		return found.Leader, found.LeaderEpoch, nil
 	}
-	return -1, fmt.Errorf("%s knows no leader", hostName(id))
+	return -1, -1, fmt.Errorf("%s knows no leader", hostName(id))
 }

@@ -53,7 +53,7 @@ func symptoms() (all []symptom) {
 	// A broker may print only the name of a code of Kafka.
 	code := func(err *kerr.Error) error { return errors.New(err.Message) }
 	failures(byOutage, context.DeadlineExceeded, os.ErrDeadlineExceeded, syscall.ECONNREFUSED, protocol.ErrNoAnswer,
-		code(kerr.NotLeaderForPartition), code(kerr.NotEnoughReplicas), rpc.ErrNotSent, rpc.ErrDiverged,
+		code(kerr.NotLeaderForPartition), code(kerr.NotEnoughReplicas), rpc.ErrNotSent,
 		quorum.ErrNoMajority, quorum.ErrNotTaken, quorum.ErrNotCommitted, state.ErrNoSession)
 	failures(byCrash, syscall.ECONNRESET)
 	failures(byDiskError, syscall.EIO)

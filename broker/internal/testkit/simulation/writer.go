@@ -52,11 +52,14 @@ type writer struct {
 type lane struct {
 	history  *history
 	leader   int32 // -1 if unknown
+	epoch    int32 // of the leader that was last found
 	sequence int32
 	// next is the offset that follows the last acknowledged record.
 	next int64
-	// last is the last record that was acknowledged in the present epoch of the producer, if any.
-	last *entry
+	// last is the last record that was acknowledged in the present epoch of the producer, if any. lastEpoch is what
+	// epoch was then.
+	last      *entry
+	lastEpoch int32
 }
 
 func (r *run) newWriter(t *drawnTopic, lanes []*lane) *writer {
@@ -234,6 +237,7 @@ func (w *writer) acknowledge(burst []*pending) {
 		w.run.check(w.history.acknowledge(p.entries, p.offset))
 		w.sequence += int32(len(p.entries))
 		w.last = p.entries[len(p.entries)-1]
+		w.lastEpoch = w.epoch
 	}
 	w.history.attempted(nil)
 }
@@ -248,7 +252,7 @@ func (w *writer) sendBurst(ctx context.Context, burst []*pending) (err error) {
 		return err
 	}
 	if w.leader < 0 {
-		if w.leader, err = w.session.findLeader(ctx, w.history.partition); err != nil {
+		if w.leader, w.epoch, err = w.session.findLeader(ctx, w.history.partition); err != nil {
 			return err
 		}
 	}

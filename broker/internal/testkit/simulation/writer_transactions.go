@@ -91,7 +91,8 @@ func (w *writer) mayBeFenced() bool {
 func (w *writer) mayBeForgotten() bool {
 	w.history.mu.Lock()
 	defer w.history.mu.Unlock()
-	return w.run.journal.excuses(forgottenProducer, w.open != nil && w.last != nil && w.history.mayBeDeleted(w.last))
+	hasNewLeader := w.last != nil && w.epoch > w.lastEpoch
+	return w.run.journal.excuses(forgottenProducer, w.open != nil && hasNewLeader && w.history.mayBeDeleted(w.last))
 }
 
 // transact writes a batch in a transaction, which it then commits, aborts, or leaves open for the next.
