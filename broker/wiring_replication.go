@@ -44,7 +44,7 @@ func (b *instance) startReplication(_ context.Context, s *services) error {
 	s.controlPlane.informed = fence.Informed()
 	s.controlPlane.behind = fence.Behind
 	b.replicas.SetCatchUp(session.Sync)
-	b.replicas.SetBehind(fence.Behind)
+	b.replicas.SetBehind(fence.BehindSince)
 	b.connectController(active, s)
 	repairer := b.newRepairer(session)
 	s.replication.repairer = repairer

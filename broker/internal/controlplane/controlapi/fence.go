@@ -34,7 +34,8 @@ type Fence struct {
 	brokerEpoch atomic.Int64
 	informed    chan struct{}
 	informOnce  sync.Once
-	overdue     atomic.Int32 // requests that take longer than overdueAfter, until catchUpTime after their end
+	overdue     atomic.Int32              // requests that take longer than overdueAfter, until catchUpTime after their end
+	overdueFrom atomic.Pointer[time.Time] // when the request began with which overdue last rose from 0
 
 	mu              sync.Mutex
 	controllerEpoch int32 // the newest seen
@@ -66,9 +67,20 @@ func (f *Fence) SetInformed() { f.informOnce.Do(func() { close(f.informed) }) }
 // quorum elects a leader. The controller's later changes wait behind it.
 func (f *Fence) Behind() bool { return f.overdue.Load() > 0 }
 
+// BehindSince reports whether the broker has been behind from t until now, without catching up.
+func (f *Fence) BehindSince(t time.Time) bool {
+	from := f.overdueFrom.Load()
+	return f.Behind() && from != nil && !from.After(t)
+}
+
 // beginRequest counts a request as overdue unless end is called in time.
 func (f *Fence) beginRequest() (end func()) {
-	late := time.AfterFunc(overdueAfter, func() { f.overdue.Add(1) })
+	began := time.Now()
+	late := time.AfterFunc(overdueAfter, func() {
+		if f.overdue.Add(1) == 1 {
+			f.overdueFrom.Store(&began)
+		}
+	})
 	return func() {
 		if !late.Stop() {
 			time.AfterFunc(catchUpTime, func() { f.overdue.Add(-1) })

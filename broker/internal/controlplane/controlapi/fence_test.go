@@ -33,3 +33,24 @@ func TestBrokerStaysBehindBetweenSlowRequests(t *testing.T) {
 		want(false, catchUpTime, "after both")
 	})
 }
+
+func TestBrokerIsBehindSinceItsFirstSlowRequest(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		var f Fence
+		slowRequest := func() {
+			defer f.beginRequest()()
+			time.Sleep(2 * overdueAfter)
+		}
+		first := time.Now()
+		slowRequest()
+		slowRequest()
+		if !f.BehindSince(first) {
+			t.Error("two slow requests in a row do not count as one time of being behind")
+		}
+		time.Sleep(2 * catchUpTime)
+		slowRequest()
+		if f.BehindSince(first) {
+			t.Error("the broker is behind since its first request, although it has caught up in between")
+		}
+	})
+}

@@ -25,12 +25,12 @@ func (p *Partition) InTransfer() bool {
 	}
 	// The passing of time shows that no move has happened only if this broker would have heard of one.
 	behind := p.manager.behind
-	return time.Now().Before(*ends) || (behind != nil && behind())
+	return time.Now().Before(*ends) || (behind != nil && behind(*ends))
 }
 
-// BeginTransfer prepares a planned change of leader: Acknowledge reports false for the time d, and after that while the
-// broker is behind the controller. Once the high watermark has reached the returned offset, every acknowledged record
-// is on all in-sync replicas.
+// BeginTransfer prepares a planned change of leader: Acknowledge reports false for the time d, and after that until the
+// broker has caught up with the controller. Once the high watermark has reached the returned offset, every acknowledged
+// record is on all in-sync replicas.
 func (p *Partition) BeginTransfer(d time.Duration) (end int64) {
 	p.transferEnds.Store(new(time.Now().Add(d)))
 	return p.acknowledged.Load()

@@ -7,6 +7,7 @@ import (
 	"slices"
 	"sync"
 	"sync/atomic"
+	"time"
 
 	"gregor/broker/internal/core/controller"
 	"gregor/broker/internal/core/topiclock"
@@ -51,7 +52,7 @@ type Manager struct {
 	observers []Observer
 	peers     *Peers                                      // nil without a cluster
 	catchUp   func(context.Context) error                 // nil without a cluster
-	behind    func() bool                                 // nil without a cluster
+	behind    func(since time.Time) bool                  // nil without a cluster
 	holds     func(topic string, conf *config.Topic) bool // see HoldCleanup
 
 	keepProducersMs atomic.Int64 // see KeepProducers
@@ -114,9 +115,9 @@ func (m *Manager) Open(
 // It must be called before the broker joins a cluster.
 func (m *Manager) SetCatchUp(wait func(context.Context) error) { m.catchUp = wait }
 
-// SetBehind sets the function that reports whether changes of the controller may be waiting for this broker. It must be
-// called before the broker joins a cluster.
-func (m *Manager) SetBehind(behind func() bool) { m.behind = behind }
+// SetBehind sets the function that reports whether changes of the controller may have waited for this broker ever since
+// a time. It must be called before the broker joins a cluster.
+func (m *Manager) SetBehind(behind func(since time.Time) bool) { m.behind = behind }
 
 // Catalog returns the catalog that m changes.
 func (m *Manager) Catalog() *Catalog { return m.catalog }
