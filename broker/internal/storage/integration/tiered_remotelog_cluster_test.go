@@ -7,6 +7,7 @@ import (
 	"testing"
 
 	"gregor/broker/internal/core/metanode"
+	"gregor/broker/internal/replication/replica"
 	"gregor/broker/internal/testkit/brokertest"
 	"gregor/broker/internal/testkit/kafkatest"
 	"gregor/broker/internal/testkit/tieredtest"
@@ -109,6 +110,37 @@ func TestTopicIsDeletedWhileItsOnlyReplicaIsDown(t *testing.T) {
 			left, err := metanode.Tombstones(t.Context(), controller.Tree(), metanode.TieredStorage)
 			return err == nil && len(left) == 0
 		})
+	})
+}
+
+// Nothing else makes such a broker look up how many partitions the internal topic has.
+func TestTopicIsDeletedByAControllerThatHasNeverUsedTieredStorage(t *testing.T) {
+	brokertest.Run(t, func(t testing.TB) {
+		q, store := startCluster(t)
+		holder := q.Controller()
+		only := []int32{holder.NodeID()}
+		q.CreateTopic(replica.RemoteMetadataTopic, only, "retention.ms", "-1")
+		for _, name := range []string{topic, "kept"} {
+			q.CreateTopic(name, only, tieredtest.TopicConfig()...)
+			tieredtest.Fill(q.Leader(name, 0), name, 1)
+			tieredtest.AwaitCopied(holder, name, 10)
+		}
+		holder.Kill()
+		controller := q.Controller()
+		q.Start(only...)
+		controller.DeleteTopic(topic)
+
+		objectsOf := func(name string) (n int) {
+			for _, err := range store.List(t.Context(), name+"-") {
+				brokertest.Must(t, err)
+				n++
+			}
+			return n
+		}
+		waittest.For(t, func() bool { return objectsOf(topic) == 0 })
+		if n := objectsOf("kept"); n != 3 {
+			t.Errorf("the other topic has %d objects, want the 3 of its segment", n)
+		}
 	})
 }
 

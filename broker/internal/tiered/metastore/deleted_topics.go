@@ -10,6 +10,7 @@ import (
 	"gregor/broker/internal/core/metanode"
 	"gregor/broker/internal/core/metatree"
 	"gregor/broker/internal/core/relay"
+	"gregor/broker/internal/replication/replica"
 	"gregor/broker/internal/tiered/segments"
 	"gregor/internal/meta"
 )
@@ -23,13 +24,19 @@ const deleteQuestion = relay.Question[int32, struct{}]("remote.segments.deleted"
 
 // AnnounceDeletions passes deleted topics on to the coordinators, if this broker is the controller.
 func (s *Store) AnnounceDeletions(ctx context.Context) error {
-	live, count := s.config.Self().Cluster(), s.runtime.PartitionCount()
-	if count == 0 || live.Controller != live.Self {
+	live := s.config.Self().Cluster()
+	if live.Controller != live.Self || s.config.Catalog.ByName(replica.RemoteMetadataTopic) == nil {
 		return nil
 	}
 	deleted, err := s.deletedTopics(ctx)
 	if len(deleted) == 0 {
 		return err
+	}
+	// A broker that has neither led a partition of the internal topic nor used a Journal has yet to learn its size.
+	err = s.runtime.EnsureTopic(ctx)
+	count := s.runtime.PartitionCount()
+	if count == 0 { // no coordinator would be asked, so the tombstones must stay
+		return unavailable(err)
 	}
 	silent := map[int32]bool{}
 	for index := range int32(count) {
