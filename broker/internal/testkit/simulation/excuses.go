@@ -41,6 +41,7 @@ const (
 	jobWithoutRoom     excuse = "a job waits for room on a tight disk"
 	compactedQueue     excuse = "a queue reads a compacted topic"
 	movedReplicaGone   excuse = "a move between disks names a replica that its node lacks"
+	datedByWrongClock  excuse = "a segment keeps the date that a wrong clock gave it"
 	remoteMetadataAway excuse = "a scrub of the store lacks __remote_log_metadata"
 )
 
@@ -51,7 +52,7 @@ func allExcuses() (names []string) {
 		lostMarker, compactedOutcome, damagedNode, unrecordedDeletion, stillSetAside, unreplayedRecords,
 		movedAfterCrash, idleConnection, trimmedWaiting, overtakenConsumer, loweredSegments, tinyOffsetSegments,
 		earlyDeletion, workOnFullDisk, jobWithoutRoom, compactedQueue, movedReplicaGone, remoteMetadataAway,
-		lostStillStored, forgottenProducer,
+		lostStillStored, forgottenProducer, datedByWrongClock,
 	} {
 		names = append(names, string(e))
 	}

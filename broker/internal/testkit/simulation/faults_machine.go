@@ -73,7 +73,10 @@ func (r *run) beginWrongClock(n *node) func() {
 	offset *= oneOf[time.Duration](r.random, 1, -1)
 	r.journal.printf("the clock of %s is wrong by %v", n.name(), offset)
 	n.clockOffset.Store(int64(offset))
-	return func() { n.clockOffset.Store(0) }
+	return func() {
+		n.latestWrongTime.Store(max(n.latestWrongTime.Load(), time.Now().Add(offset).UnixMilli()))
+		n.clockOffset.Store(0)
+	}
 }
 
 // raftDisk is the state of the disk under raft.db, whose bytes are in a real file.

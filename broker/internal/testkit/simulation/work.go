@@ -116,6 +116,9 @@ func (h *history) readSegments(n *node) (segments []storedSegment) {
 				}
 			}
 		}
+		if now := time.Now().UnixMilli(); s.ageMs > now {
+			s.ageMs = now - n.latestWrongTime.Load() // it has no timestamp, like that of a gap, so its node has dated it
+		}
 		segments = append(segments, s)
 	}
 	return segments
