@@ -74,9 +74,16 @@ func (r *run) beginWrongClock(n *node) func() {
 	r.journal.printf("the clock of %s is wrong by %v", n.name(), offset)
 	n.clockOffset.Store(int64(offset))
 	return func() {
-		n.latestWrongTime.Store(max(n.latestWrongTime.Load(), time.Now().Add(offset).UnixMilli()))
+		r.wrongTimes.Store(n.name(), max(r.latestWrongTime(n.name()), time.Now().Add(offset).UnixMilli()))
 		n.clockOffset.Store(0)
 	}
+}
+
+// latestWrongTime returns the latest time, in Unix milliseconds, that a node's clock showed before it was set right.
+func (r *run) latestWrongTime(node string) int64 {
+	stored, _ := r.wrongTimes.Load(node)
+	ms, _ := stored.(int64)
+	return ms
 }
 
 // raftDisk is the state of the disk under raft.db, whose bytes are in a real file.

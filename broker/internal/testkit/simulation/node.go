@@ -46,8 +46,6 @@ type node struct {
 	process *process // nil while the node is down
 	// clockOffset is how far its wall clock is ahead.
 	clockOffset atomic.Int64
-	// latestWrongTime is the latest time, in Unix milliseconds, that this clock showed before it was set right.
-	latestWrongTime atomic.Int64
 	// boots counts its power cuts.
 	boots int
 	down  *downtime // nil while it runs

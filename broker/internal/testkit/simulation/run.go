@@ -187,6 +187,8 @@ type run struct {
 	earlyWarnings sync.Map
 	// recoveryLacksRoom says that in this round a log has not opened on a full disk.
 	recoveryLacksRoom atomic.Bool
+	// wrongTimes has what latestWrongTime returns.
+	wrongTimes sync.Map
 	// resetAt has when each node has last found a connection reset.
 	resetAt sync.Map
 

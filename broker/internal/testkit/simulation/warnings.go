@@ -206,7 +206,8 @@ func (r *run) isExcused(w warning) bool {
 		return excuses(lostStillStored, h != nil && err == nil && h.mayKeepLostSegment(first))
 	case w.is("segment has a timestamp in the future"):
 		// Retention says that only when it reaches the segment.
-		return excuses(datedByWrongClock, r.clockHasShown(node, w["timestamp"]))
+		timestamp, err := strconv.ParseInt(w["timestamp"], 10, 64)
+		return excuses(datedByWrongClock, err == nil && timestamp <= r.latestWrongTime(node))
 	case w.is("waiting records were deleted"):
 		return excuses(trimmedWaiting, r.wasTrimmed(w["topic"])) || excuses(earlyDeletion, r.watermarks.mayDelete(time.Now()))
 	case w.is("the disk is above " + deletePercent):
@@ -298,13 +299,6 @@ func (r *run) mayLackLogStart(node, partition string) bool {
 func (r *run) hasJustBeenReset(node string) bool {
 	resetAt, wasReset := r.resetAt.Load(node)
 	return wasReset && time.Since(resetAt.(time.Time)) < calmDelay
-}
-
-// clockHasShown reports whether the clock of a node was once wrong enough to reach a timestamp.
-func (r *run) clockHasShown(name, timestamp string) bool {
-	machine, isKnown := r.machines.Load(name)
-	ms, err := strconv.ParseInt(timestamp, 10, 64)
-	return isKnown && err == nil && ms <= machine.(*node).latestWrongTime.Load()
 }
 
 // hasDirectory reports whether the disk of a node has a replica now.

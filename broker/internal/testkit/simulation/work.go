@@ -94,7 +94,7 @@ type storedRecord struct {
 }
 
 // readSegments returns the segments of a replica, each as far as it is valid.
-func (h *history) readSegments(n *node) (segments []storedSegment) {
+func (h *history) readSegments(n *node, latestWrongTime int64) (segments []storedSegment) {
 	names, _ := n.segments(h.partition) // a node without the replica has none
 	var reader batch.Reader
 	defer reader.Release()
@@ -117,7 +117,7 @@ func (h *history) readSegments(n *node) (segments []storedSegment) {
 			}
 		}
 		if now := time.Now().UnixMilli(); s.ageMs > now {
-			s.ageMs = now - n.latestWrongTime.Load() // it has no timestamp, like that of a gap, so its node has dated it
+			s.ageMs = now - latestWrongTime // it has no timestamp, like that of a gap, so its node has dated it
 		}
 		segments = append(segments, s)
 	}
@@ -212,7 +212,7 @@ func (r *run) findOwedWork(isFull bool) (owed []owedWork) {
 		}
 		for _, h := range t.histories() {
 			for _, n := range r.nodes {
-				segments := h.readSegments(n)
+				segments := h.readSegments(n, r.latestWrongTime(n.name()))
 				if e := p.expired(segments, isFull); e != nil && p.deletes {
 					owed = append(owed, owedWork{"retention", n, h, e, p})
 				}
@@ -240,7 +240,7 @@ func (r *run) roomBeside(n *node, h *history) int64 {
 
 // isOwed reports whether the record is still there, and for compaction, whether its copy still fits.
 func (r *run) isOwed(w owedWork) bool {
-	segments, room := w.history.readSegments(w.node), r.roomBeside(w.node, w.history)
+	segments, room := w.history.readSegments(w.node, r.latestWrongTime(w.node.name())), r.roomBeside(w.node, w.history)
 	isThere := slices.ContainsFunc(segments, func(s storedSegment) bool {
 		return slices.ContainsFunc(s.records, func(record storedRecord) bool { return record.entry == w.witness })
 	})
@@ -274,7 +274,7 @@ func (r *run) checkWaitForRoom(w warning) error {
 		return nil // a fault, or a replica that catches up after it, may have taken the room
 	}
 	n := machine.(*node)
-	segments, room := h.readSegments(n), r.roomBeside(n, h)
+	segments, room := h.readSegments(n, r.latestWrongTime(n.name())), r.roomBeside(n, h)
 	if len(segments) < 2 || n.hasOtherCopies() {
 		return nil
 	}
