@@ -19,7 +19,7 @@ func (b *instance) findShortLogs(context.Context, *services) error {
 		Replicas: b.replicas, Dirs: b.store.Dirs, Tree: b.store.Tree, FS: b.fs, DataDir: b.store.DataDir(),
 		LastRun: b.store.LastRun, Settings: b.settings.Current,
 		BootID: lostend.MachineBootID, Missing: b.store.MissingLogs, InCluster: b.conf.InCluster(),
-		StartMoved: b.maintenance.StartMoved, Jobs: b.jobs, Logger: b.logger, Now: b.clock.Now,
+		StartMoved: b.maintenance.StartMoved, Jobs: b.jobs, Logger: b.logger, Now: b.clock.Stamp,
 	}
 	b.testHook.Visit(&c)
 	b.life.lostEnds = lostend.Open(c)

@@ -9,6 +9,7 @@ import (
 	"strings"
 	"syscall"
 	"testing"
+	"time"
 
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
@@ -353,6 +354,21 @@ func TestSingleBrokerSkipsOffsetsOnlyIfItMayHaveLostRecords(t *testing.T) {
 
 func (c lossCluster) startOnBoot(id int32, boot string) {
 	c.Brokers[id] = onBoot(c.New(id), boot).MustStart()
+}
+
+func TestPowerCutIsReportedAlthoughItHasUpsetTheClock(t *testing.T) {
+	for _, shift := range []time.Duration{2 * lostend.ReportTime, -2 * lostend.ReportTime} {
+		brokertest.Subtest(t, shift.String(), func(t testing.TB) {
+			c := lossCluster{brokertest.NewCluster(t, 3).StartAll()} // ZooKeeper would tell the time at once
+			c.CreateTopic(events, []int32{1}, "flush.messages", unsynced)
+			c.write("a")
+			c.Brokers[1].Kill()
+			c.Configs[1].Now = func() time.Time { return time.Now().Add(shift).Round(0) }
+			c.startOnBoot(1, "second")
+			c.WaitForISR(events, 0, 1)
+			wantLossReport(c.Controller(), "in a power cut")
+		})
+	}
 }
 
 func TestPowerCutSkipsOffsetsOnlyIfNoReplicaKeptRunning(t *testing.T) {

@@ -35,7 +35,8 @@ type Config struct {
 	StartMoved func(*replica.Partition)
 	Jobs       *jobs.Supervisor
 	Logger     *slog.Logger
-	Now        func() time.Time
+	// Now dates the reports. It may wait for the cluster's time, since a report that is dated too early expires at once.
+	Now func() time.Time
 }
 
 // Position is the committed offset of a group, or the start offset of a share group.

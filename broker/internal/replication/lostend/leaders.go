@@ -188,7 +188,7 @@ func (k *Keeper) decide(ctx context.Context, w *waiter, groups groupEnds) (_ boo
 	end, reached := w.Log.EndOffset(), groups.byPartition[w.ID()]
 	loss := Report{
 		Topic: w.Topic.Name, TopicID: controller.FormatID(w.Topic.ID), Partition: w.Index,
-		LeaderEpoch: w.Epoch, Time: k.config.Now(), Offset: end,
+		LeaderEpoch: w.Epoch, Offset: end,
 	}
 	if w.Unclean {
 		if err := k.examineElection(ctx, w, &loss); err != nil {
@@ -221,6 +221,7 @@ func (k *Keeper) decide(ctx context.Context, w *waiter, groups groupEnds) (_ boo
 	if loss.Cause == copiedDirectory { // its ceiling and its groups are as old as the log
 		loss.Next = max(loss.Next, BeyondUnknown(end))
 	}
+	loss.Time = k.config.Now()
 	w.loss = &loss
 	return true, nil
 }

@@ -104,7 +104,8 @@ func (r *Reports) Read(ctx context.Context) (current, expired []Report, err erro
 	r.mu.Unlock()
 	for _, path := range slices.Sorted(maps.Keys(found)) {
 		report := found[path]
-		if r.Now().Sub(report.Time).Abs() > ReportTime {
+		// One that a wrong clock has dated in the future stays, until its time is over or the operator clears it.
+		if r.Now().Sub(report.Time) > ReportTime {
 			expired = append(expired, report)
 		} else if t := r.Catalog.ByName(report.Topic); t != nil && controller.FormatID(t.ID) == report.TopicID {
 			current = append(current, report)
