@@ -42,7 +42,7 @@ func (b *instance) awaitShortLogs(ctx context.Context, _ *services) error {
 // viewLosses tells the operator of the logs that have lost their ends. serve starts the view.
 func (b *instance) viewLosses(s *services, questions *relay.Registry) *lossview.View {
 	view := lossview.New(questions, lossview.Config{
-		Tree: b.store.Tree, Catalog: b.replicas.Catalog(), Cluster: b.cluster, Now: b.clock.Now,
+		Tree: b.store.Tree, Catalog: b.replicas.Catalog(), Cluster: b.cluster, Now: b.clock.Earliest,
 		Positions: s.inspection.backlog.Positions, HasACLs: s.acls != nil,
 	})
 	b.checks.Add(view.Problems)

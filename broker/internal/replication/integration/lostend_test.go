@@ -15,7 +15,9 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"gregor/broker"
+	"gregor/broker/internal/controlplane/clustertime"
 	"gregor/broker/internal/core/api"
+	"gregor/broker/internal/core/controller"
 	"gregor/broker/internal/core/relay"
 	"gregor/broker/internal/operate/inspect/groupexplain"
 	"gregor/broker/internal/operate/inspect/lossview"
@@ -369,6 +371,23 @@ func TestPowerCutIsReportedAlthoughItHasUpsetTheClock(t *testing.T) {
 			wantLossReport(c.Controller(), "in a power cut")
 		})
 	}
+}
+
+func TestControllerWithAClockThatIsAheadKeepsTheReports(t *testing.T) {
+	brokertest.Run(t, func(t testing.TB) {
+		// The two clocks have never agreed, and no third one decides.
+		c := lossCluster{brokertest.NewCluster(t, 2).OnZooKeeper()}
+		c.Configs[0].Now = func() time.Time { return time.Now().Add(2 * lostend.ReportTime).Round(0) }
+		c.Start(0) // it becomes the controller
+		c.Start(1)
+		clock := brokertest.Part[*clustertime.Clock](c.Brokers[0])
+		waittest.Until(t, func() error { return waittest.Equal(len(clock.Offsets()), 2) })
+		c.CreateTopic(events, []int32{1})
+		id := controller.FormatID(c.Brokers[1].Partition(events, 0).Topic.ID)
+		report := lostend.Report{Topic: events, TopicID: id, Time: time.Now(), Cause: lostend.PowerCut}
+		brokertest.Must(t, lostend.Record(t.Context(), c.Controller().Tree(), report))
+		wantLossReport(c.Controller(), "in a power cut")
+	})
 }
 
 func TestPowerCutSkipsOffsetsOnlyIfNoReplicaKeptRunning(t *testing.T) {
