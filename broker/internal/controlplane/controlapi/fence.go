@@ -34,7 +34,7 @@ type Fence struct {
 	brokerEpoch atomic.Int64
 	informed    chan struct{}
 	informOnce  sync.Once
-	overdue     atomic.Int32              // requests that take longer than overdueAfter, until catchUpTime after their end
+	overdue     atomic.Int32              // requests slower than overdueAfter, until catchUpTime after their end
 	overdueFrom atomic.Pointer[time.Time] // when the request began with which overdue last rose from 0
 
 	mu              sync.Mutex

@@ -35,7 +35,7 @@ type Config struct {
 	StartMoved func(*replica.Partition)
 	Jobs       *jobs.Supervisor
 	Logger     *slog.Logger
-	// Now dates the reports. It may wait for the cluster's time, since a report that is dated too early expires at once.
+	// Now dates the reports. It may wait for the cluster's time, since a report dated too early expires at once.
 	Now func() time.Time
 }
 
