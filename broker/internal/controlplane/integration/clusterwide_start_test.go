@@ -13,6 +13,7 @@ import (
 	"gregor/broker/internal/core/cluster"
 	"gregor/broker/internal/testkit/brokertest"
 	"gregor/broker/internal/testkit/kafkatest"
+	"gregor/internal/config/systemtopic"
 	"gregor/internal/protocol"
 	"gregor/internal/testkit/waittest"
 )
@@ -97,7 +98,8 @@ func TestStartingNodeShowsWhatTheOthersHaveShown(t *testing.T) {
 		metadata := clients[0].Receive(requests[0], 1).(*kmsg.MetadataResponse)
 		var led []string
 		for _, topic := range metadata.Topics {
-			if topic.Partitions[0].Leader == 0 {
+			// FindCoordinator is creating the groups' topic, which the node may so far know only from another one.
+			if *topic.Topic != systemtopic.Offsets && topic.Partitions[0].Leader == 0 {
 				led = append(led, *topic.Topic)
 			}
 		}
