@@ -33,8 +33,8 @@ func symptoms() (all []symptom) {
 	kinds(byStall, `broker N has a slow disk`)
 	kinds(byDiskError|byFullDisk, ofFailedWrites)
 	kinds(byDiskError, `log directory is offline; sync failed`)
-	// A short write tears a snapshot, also in a clean stop.
-	kinds(byCrash|byDiskError, `producer snapshot is not usable`)
+	// A short write tears a snapshot, also in a clean stop. A failed read ends a rebuild that has removed the indexes.
+	kinds(byCrash|byDiskError, `producer snapshot is not usable; rebuilding the indexes`)
 	kinds(byFullDisk, ofAFullDisk)
 	kinds(byPeerDamage, `a node with a new directory replaces the member`)
 	kinds(byPeerDamage|byLoss, `replicas lack committed records; the leader lacks committed records`)
@@ -106,7 +106,7 @@ const (
 		the reports of lost records cannot be read; partitions take no requests until their logs have skipped;
 		the quorum's log on this node is a copy; a part of the last backup is stored again`
 
-	ofACrash = `cutting a torn tail; rebuilding the indexes; time index lacks the newest batches;
+	ofACrash = `cutting a torn tail; time index lacks the newest batches;
 		rebuilding the transaction index; transaction index of a segment is not what the log says;
 		leader epoch checkpoint is not; removing an index without its log file;
 		a compressed, copied or renamed segment is ignored; the last records in the commit log do not continue the log;
