@@ -3,6 +3,7 @@ package follower
 import (
 	"context"
 	"errors"
+	"fmt"
 	"slices"
 
 	"github.com/twmb/franz-go/pkg/kerr"
@@ -12,6 +13,8 @@ import (
 	"gregor/broker/internal/replication/replica"
 	"gregor/log"
 )
+
+var errOvertaken = errors.New("the leader's disk no longer has the records that the copy needs")
 
 // connectionError is a failure of the connection, as opposed to an error code for the partition.
 type connectionError struct{ error }
@@ -52,7 +55,11 @@ func (c *copier) fetch(ctx context.Context, offset int64) (*kmsg.FetchResponseTo
 		return nil, errNotInResponse
 	}
 	r := &resp.Topics[0].Partitions[0]
-	return r, kerr.ErrorForCode(r.ErrorCode)
+	err = kerr.ErrorForCode(r.ErrorCode)
+	if errors.Is(err, kerr.OffsetOutOfRange) || errors.Is(err, kerr.OffsetMovedToTieredStorage) {
+		return nil, fmt.Errorf("%w, from offset %d on: %w", errOvertaken, offset, err)
+	}
+	return r, err
 }
 
 // leaderRange returns the start and the end of the leader's log.

@@ -228,11 +228,13 @@ func (f *fetcher) fail(p *partition, err error) {
 	}
 }
 
-// transient reports whether an error is normal while the brokers learn of a controller's decision one by one.
+// transient reports whether an error is normal while the brokers learn of a controller's decision one by one, or when
+// the leader has deleted the next records of a copy.
 func transient(err error) bool {
 	return slices.ContainsFunc([]error{
 		kerr.UnknownLeaderEpoch, kerr.FencedLeaderEpoch, kerr.NotLeaderForPartition, kerr.UnknownTopicOrPartition,
 		kerr.UnknownTopicID, kerr.InconsistentTopicID, log.ErrNotFollower, log.ErrClosed, context.Canceled,
+		errOvertaken,
 	}, func(target error) bool { return errors.Is(err, target) })
 }
 

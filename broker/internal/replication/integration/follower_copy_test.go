@@ -135,6 +135,29 @@ func TestANewReplicaStartsAgainIfTheLeaderPurgesAheadOfIt(t *testing.T) {
 	})
 }
 
+func TestACopyThatRetentionOvertakesBeginsAgainWithoutAWarning(t *testing.T) {
+	for name, code := range map[string]*kerr.Error{
+		"retention": kerr.OffsetOutOfRange, "local retention": kerr.OffsetMovedToTieredStorage,
+	} {
+		t.Run(name, func(t *testing.T) {
+			run(t, func(h *harness) {
+				s := newSource(h, "a", []int64{11})
+				s.end = 30
+				s.send(10, 20, 30)
+				overtaken := s.nextFetch(0)
+				s.start = 5
+				overtaken.reply(part{topic: "a", err: code})
+				s.send(10, 20, 30)
+				s.send(5, 5, 8)
+				s.send(8, 20, 30)
+				s.nextFetch(30)
+				h.wantOffsets("a", 5, 30, 30)
+				h.wantLogged("cannot replicate", 0)
+			})
+		})
+	}
+}
+
 func TestAnInternalTopicKeepsItsStateUntilItHasTheRewrite(t *testing.T) {
 	run(t, func(h *harness) {
 		s := newSource(h, offsetsTopic, nil)
