@@ -39,7 +39,6 @@ type client struct {
 // TestFullLoadIn256MiB loads all listeners of one node of a cluster at once, with requests that are large or become so.
 // Every kind of client must be served, and the node must stay within its memory.
 func TestFullLoadIn256MiB(t *testing.T) {
-	const limit = 256 << 20
 	if harness.Race() {
 		t.Skip("the race detector multiplies the memory")
 	}
@@ -85,12 +84,12 @@ func TestFullLoadIn256MiB(t *testing.T) {
 		}
 	}
 	// The kernel maps most of the executable around the pages that are used, and drops it again when a cgroup is full.
-	// So the code counts with the room that it needs, and not with what happens to be mapped.
-	const code = 32 << 20
+	// So only the rest is limited: to Go's limit and the largest request, which can arrive before the next collection.
+	const allowed = (192 + 32) << 20
 	peak, mapped := statusBytes(t, n.PID(), "VmHWM"), statusBytes(t, n.PID(), "RssFile")
 	t.Logf("peak RSS: %d MiB, with %d MiB of mapped files", peak>>20, mapped>>20)
-	if peak-mapped+code > limit {
-		t.Errorf("that leaves less than %d MiB of %d for the code", code>>20, limit>>20)
+	if peak-mapped > allowed {
+		t.Errorf("that is more than %d MiB besides the files", allowed>>20)
 	}
 }
 
