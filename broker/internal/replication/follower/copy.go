@@ -136,7 +136,7 @@ func (c *copier) run(ctx context.Context) error {
 		case errors.As(err, &lost):
 			c.original.failed.Store(true)
 			c.connectionFailed(ctx, lost.error)
-		case err != nil && c.rebuilding && !transient(err):
+		case c.rebuilding && diskroom.Lacks(err):
 			return fmt.Errorf("rebuilding the replica beside its old log; if the disk cannot hold both, "+
 				"remove this broker from the partition's replicas and add it again: %w", err)
 		case err != nil || done:

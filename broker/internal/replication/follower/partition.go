@@ -50,6 +50,7 @@ type partition struct {
 	covered     bool // the Keeper has been told that the leader has all records of the log
 	caughtUp    bool // Config.CaughtUp has been called
 	marked      bool // the log needed a rebuild from the start; see awaitsRebuild
+	overtaken   bool // a copy has failed with errOvertaken, and nothing has been fetched since
 	dropped     bool
 	watching    bool // it waits for a sync
 	movingStart bool
@@ -208,6 +209,9 @@ func (f *fetcher) fail(p *partition, err error) {
 	p.endWait()
 	p.confirmed = false
 	p.failed.Store(true)
+	if errors.Is(err, errOvertaken) && !p.overtaken {
+		p.overtaken, p.retry = true, fetchclient.Backoff{} // the copy has worked since the earlier failures
+	}
 	due := p.retry.Next(now, f.conf().FetchBackoff)
 	if diskroom.Lacks(err) {
 		due = max(due, roomPause)

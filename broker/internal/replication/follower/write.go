@@ -87,6 +87,7 @@ func (f *fetcher) written(ctx context.Context, p *partition, bytes int, err erro
 		f.fail(p, err)
 	default:
 		p.agrees, p.confirmed, p.retry = true, true, fetchclient.Backoff{}
+		p.overtaken = false
 		p.failed.Store(false)
 		p.dispute.Store(nil)
 		if bytes > 0 {

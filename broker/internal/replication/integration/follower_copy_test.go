@@ -5,6 +5,7 @@ import (
 	"math/rand/v2"
 	"slices"
 	"testing"
+	"time"
 
 	"github.com/twmb/franz-go/pkg/kbin"
 	"github.com/twmb/franz-go/pkg/kerr"
@@ -156,6 +157,22 @@ func TestACopyThatRetentionOvertakesBeginsAgainWithoutAWarning(t *testing.T) {
 			})
 		})
 	}
+}
+
+func TestOnlyACopyThatKeepsBeingOvertakenWarns(t *testing.T) {
+	run(t, func(h *harness) {
+		s := newSource(h, "a", []int64{11})
+		s.end = 30
+		s.nextFetch(10).reply(part{topic: "a", err: kerr.UnknownLeaderEpoch})
+		for warnings := range 2 {
+			s.send(10, 20, 30)
+			slow := s.nextFetch(0)
+			time.Sleep(6 * time.Second)
+			slow.reply(part{topic: "a", err: kerr.OffsetOutOfRange})
+			h.wantLogged("no longer has the records", warnings)
+		}
+		h.wantLogged("cannot hold both", 0)
+	})
 }
 
 func TestAnInternalTopicKeepsItsStateUntilItHasTheRewrite(t *testing.T) {
