@@ -41,21 +41,18 @@ func (w *watermarks) note(key, value string) {
 	}
 }
 
-// mayStop reports whether a full disk has been a reason to refuse writes since a time.
-func (w *watermarks) mayStop(since time.Time) bool { return w.mayStopOn("", since) }
-
-// mayStopOn is mayStop for the disks of one node, or of any node for "".
-func (w *watermarks) mayStopOn(node string, since time.Time) bool {
+// mayStop reports whether a full disk of a subject of space has been a reason to refuse writes since a time.
+func (w *watermarks) mayStop(subject string, since time.Time) bool {
 	w.mu.Lock()
 	defer w.mu.Unlock()
-	return w.space.reachedSince(node, w.stop-stopMargin, since.Add(-measureTime))
+	return w.space.reachedSince(subject, w.stop-stopMargin, since.Add(-measureTime))
 }
 
-// mayDelete reports whether a full disk has been a reason to delete records early since a time.
-func (w *watermarks) mayDelete(since time.Time) bool {
+// mayDelete reports whether such a disk has been a reason to delete records early since a time.
+func (w *watermarks) mayDelete(subject string, since time.Time) bool {
 	w.mu.Lock()
 	defer w.mu.Unlock()
-	return w.delete > 0 && w.space.reachedSince("", w.delete-deleteMargin, since.Add(-measureTime))
+	return w.delete > 0 && w.space.reachedSince(subject, w.delete-deleteMargin, since.Add(-measureTime))
 }
 
 // allowances say what the settings of a topic allow a cluster to do to its records. A change of a
@@ -131,13 +128,14 @@ func (a *allowances) note(key, value string) {
 	}
 }
 
-// deletes reports whether retention or a full disk may have deleted a record, given what was appended from it on.
-func (a *allowances) deletes(sent time.Time, bytesSince int64) bool {
+// deletes reports whether retention or a full disk may have deleted a record, given what was appended from it on. It
+// takes "" for any partition.
+func (a *allowances) deletes(partition string, sent time.Time, bytesSince int64) bool {
 	a.mu.Lock()
 	expired := time.Since(sent.Truncate(time.Millisecond))+a.clockError >= a.retention || bytesSince >= a.retentionBytes
 	spared := (a.compacted && !a.onlyDeleted) || a.tiered
 	a.mu.Unlock()
-	return (a.deleted && expired) || (!spared && a.watermarks.mayDelete(sent))
+	return (a.deleted && expired) || (!spared && a.watermarks.mayDelete(partition, sent))
 }
 
 // largestValues returns how many bytes of values a batch can have without exceeding a segment.

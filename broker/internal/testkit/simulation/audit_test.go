@@ -27,7 +27,7 @@ func TestALossExcusesOnlyAnEarlierTail(t *testing.T) {
 		{name: "the head", missing: []int{0}, want: ErrRecords},
 		{name: "a later record", missing: []int{2, 3}, want: ErrRecords},
 	} {
-		h := &history{allowed: newAllowances(&watermarks{}, nil), setbacks: setbacks{safeBelow: test.synced}}
+		h := &history{partition: &partition{}, allowed: newAllowances(&watermarks{}, nil), setbacks: setbacks{safeBelow: test.synced}}
 		seen := map[*entry][]sighting{}
 		for i, offset := range []int64{0, 1, 2, skipped} {
 			e := &entry{number: i, offset: offset, sent: repaired.Add(-time.Second)}
@@ -60,7 +60,7 @@ func TestOnlyAnUncleanElectionBringsBackAnEarlierAttempt(t *testing.T) {
 		{name: "without such an election", risks: ofUnsyncedWrites, offset: 5, want: ErrRecords},
 	} {
 		e := &entry{offset: acknowledged}
-		h := &history{allowed: newAllowances(&watermarks{}, nil), entries: []*entry{e}}
+		h := &history{partition: &partition{}, allowed: newAllowances(&watermarks{}, nil), entries: []*entry{e}}
 		r := reading{journal: &journal{}, began: time.Now(), risks: test.risks, risksEnd: time.Now()}
 		_, lost, err := h.compare(r, map[*entry][]sighting{e: {{offset: test.offset}}})
 		if !errors.Is(err, test.want) || (err == nil && len(lost) != 1) {
@@ -82,7 +82,7 @@ func TestAReplicaMayHaveErasedWhatAFailedTrimAskedFor(t *testing.T) {
 		{name: "no trim", requested: 0, cutAt: 2, want: ErrRecords},
 	} {
 		h := &history{
-			allowed: newAllowances(&watermarks{}, nil), lastOfKey: map[string]int{}, trimRequested: test.requested,
+			partition: &partition{}, allowed: newAllowances(&watermarks{}, nil), lastOfKey: map[string]int{}, trimRequested: test.requested,
 		}
 		var builder batch.Builder
 		builder.Reset(batch.Options{})

@@ -266,9 +266,12 @@ func (c *consumer) checkComplete(h *history, before time.Time) error {
 // mayHavePassedInGap reports whether a record may have been lost while the consumer passed its offset. A second unclean
 // election can bring back the tail that the first has replaced with a gap. c.mu and h.mu must be held.
 func (c *consumer) mayHavePassedInGap(h *history, missing *entry) bool {
+	if h.setbacks.elections < 2 || !missing.sent.Before(h.setbacks.lastElection) {
+		return false
+	}
 	if c.kind == delays {
 		// The cursor of the delivery has passed it, as docs/reference/queues.md says.
-		return c.run.journal.excuses(passedInGap, h.setbacks.elections > 1 && missing.sent.Before(h.setbacks.lastElection))
+		return c.run.journal.excuses(passedInGap, true)
 	}
 	isBeyondGap := false
 	for _, e := range h.entries[missing.number:] {
@@ -280,5 +283,5 @@ func (c *consumer) mayHavePassedInGap(h *history, missing *entry) bool {
 		}
 		isBeyondGap = true
 	}
-	return c.run.journal.excuses(passedInGap, isBeyondGap && h.setbacks.elections > 1)
+	return c.run.journal.excuses(passedInGap, isBeyondGap)
 }

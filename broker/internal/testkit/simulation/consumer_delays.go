@@ -78,6 +78,7 @@ func (c *consumer) checkDelivery(h *history, e *entry, record *kgo.Record) error
 // mayBeUndelivered reports whether a record may have been dropped while it waited, or in its target. Retention is no
 // reason for that. h.mu must be held.
 func (h *history) mayBeUndelivered(e *entry) bool {
-	mayBeLost := e.gone && h.setbacks.inRun != 0
-	return mayBeLost || e.offset < h.trimRequested || h.allowed.watermarks.mayDelete(e.sent)
+	mayBeLost := e.gone && e.offset < h.setbacks.lostBelow
+	// The disk may be that of any partition of the target.
+	return mayBeLost || e.offset < h.trimRequested || h.allowed.watermarks.mayDelete("", e.sent)
 }

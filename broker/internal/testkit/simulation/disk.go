@@ -112,12 +112,14 @@ func (d *disk) hang(match func(faultfs.Op) bool) {
 func (d *disk) fill() {
 	d.full.Store(true)
 	d.refused.Store(true)
-	d.space.note(d.node, 1, 1)
+	d.noteFilled()
 	d.onRepair(d.Add(faultfs.Rule{Match: needsSpace, Err: syscall.ENOSPC}), func() {
 		d.full.Store(false)
-		d.space.note(d.node, 1, 1)
+		d.noteFilled()
 	})
 }
+
+func (d *disk) noteFilled() { d.space.note(d.subjectsIn(d.logDirs...), 1, 1) }
 
 // slowDown makes syncs slow until repair.
 func (d *disk) slowDown() { d.setUntilRepair(&d.slow) }

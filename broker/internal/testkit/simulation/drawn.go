@@ -267,7 +267,7 @@ func (r *run) isFull() bool {
 			n.disk.measure(i)
 		}
 	}
-	return r.watermarks.mayStop(time.Now().Add(measureTime))
+	return r.watermarks.mayStop("", time.Now().Add(measureTime))
 }
 
 // checkRound requires that the cluster recovers from a round, with all records that it must keep.

@@ -108,7 +108,7 @@ func (r *run) checkElection(w warning, confirmed bool) error {
 		member := "node" + id
 		// The new leader has evidently been running, and has been reached.
 		isThere := id == w["leader"] || (r.hasSettled(member) && r.hasSettled(w["on"]))
-		if isThere && r.couldLead(member, h) && !r.journal.excuses(requestedElection, requested) {
+		if isThere && r.couldLead(member, w["on"], h) && !r.journal.excuses(requestedElection, requested) {
 			return fmt.Errorf("%w: %s was in the ISR or ELR of %s, was running, and had all its records",
 				ErrNeedlessElection, member, h.name)
 		}
@@ -123,14 +123,15 @@ func (r *run) hasSettled(node string) bool {
 }
 
 // couldLead reports whether nothing has harmed the log of a replica, or has kept the controller from asking about it.
-func (r *run) couldLead(node string, h *history) bool {
+func (r *run) couldLead(node, controller string, h *history) bool {
 	harmful := byDiskError | byFullDisk
 	if h.allowed.unsynced.Load() {
 		harmful |= byPowerCut
 	}
 	since := time.Now().Add(-settleTime)
 	hindrances := r.incidents.find(func(i *incident) bool {
-		return i.causes&(byStall|byLink|byDNS) != 0 && i.lastedInto(since)
+		isStalled := i.causes&byStall != 0 && (i.concerns(node) || i.concerns(controller))
+		return (isStalled || i.causes&(byLink|byDNS) != 0) && i.lastedInto(since)
 	})
-	return hindrances == nil && r.causesOn(node)&harmful == 0 && !r.incidents.ever(byDamage, node)
+	return hindrances == nil && r.causesOn(node)&harmful == 0 && !r.mayHaveUnreadDamage(node)
 }

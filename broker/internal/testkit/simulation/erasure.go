@@ -30,6 +30,7 @@ var ErrNotErased = errors.New("a deleted record is still on a disk")
 type erasedRecord struct {
 	topic   *drawnTopic
 	deleted bool  // with its topic, rather than by a trim
+	expired bool  // retention or a full disk may have deleted it too
 	trimEnd int64 // the highest offset of an acknowledged trim of its partition
 }
 
@@ -65,12 +66,10 @@ func (r *run) erasedRecords() map[string]erasedRecord {
 		for _, h := range t.histories() {
 			h.mu.Lock()
 			for _, e := range h.entries {
-				// A retry may have stored the record again above the trim. And after a restart, a replica leaves it to
-				// retention if that would have deleted it too.
-				expired := h.mayExpire(e)
-				if deleted || (e.trimmed && !e.repeatable && !expired) {
+				// A retry may have stored the record again above the trim.
+				if deleted || (e.trimmed && !e.repeatable) {
 					name := fmt.Sprint(h.name, " ", e.number)
-					erased[name] = erasedRecord{topic: t, deleted: deleted, trimEnd: h.trimConfirmed}
+					erased[name] = erasedRecord{topic: t, deleted: deleted, expired: h.mayExpire(e), trimEnd: h.trimConfirmed}
 				}
 			}
 			h.mu.Unlock()
@@ -83,7 +82,7 @@ func (r *run) searchDisks(erased map[string]erasedRecord) error {
 	for _, n := range r.nodes {
 		for _, f := range r.files(n) {
 			for _, name := range namesIn(f.content) {
-				if e, found := erased[name]; found && !e.mayStayIn(f.path) {
+				if e, found := erased[name]; found && !e.mayStayIn(f.path) && !r.isLeftToRetention(e) {
 					return fmt.Errorf("%w: %s has record %q in %s", ErrNotErased, n.name(), name, f.path)
 				}
 			}
@@ -92,13 +91,20 @@ func (r *run) searchDisks(erased map[string]erasedRecord) error {
 	return nil
 }
 
+// isLeftToRetention reports whether a restart may have made a trim look like retention, which has a later deadline. The
+// node need not be the one that has the record, since followers learn of trims from their leader.
+func (r *run) isLeftToRetention(e erasedRecord) bool {
+	hasRestarted := func(i *incident) bool { return i.syncedEnds != nil }
+	return r.journal.excuses(leftToRetention, e.expired && !e.deleted && r.incidents.find(hasRestarted) != nil)
+}
+
 // searchStore requires that the store has no record of a deleted topic, and no segment that a trim has passed.
 // A backup keeps them for longer than a run lasts.
 func (r *run) searchStore(erased map[string]erasedRecord) error {
 	if r.draw.backup {
 		return nil
 	}
-	isKept := func(name string) bool { return erased[name].topic == nil }
+	isKept := func(name string) bool { return erased[name].topic == nil || r.isLeftToRetention(erased[name]) }
 	for _, key := range r.store.Keys() {
 		object, err := r.store.Get(r.ctx, key, 0, -1)
 		if err != nil {

@@ -23,6 +23,8 @@ const (
 	lostMarker        excuse = "a transaction of version 1 hangs after a loss until the operator ends it"
 	compactedOutcome  excuse = "a transaction of version 2 hangs after a loss, because compaction has removed its outcome"
 	forgottenProducer excuse = "a transaction is aborted, because a new replica has no batch of its producer"
+	otherLeader       excuse = "a new or a deposed leader lacks the earlier batches of a producer"
+	leftToRetention   excuse = "a node that has restarted leaves trimmed records to retention"
 	workOnFullDisk    excuse = "a full disk stops a replica before retention or compaction is done"
 
 	// These are about warnings.
@@ -52,7 +54,7 @@ func allExcuses() (names []string) {
 		lostMarker, compactedOutcome, damagedNode, unrecordedDeletion, stillSetAside, unreplayedRecords,
 		movedAfterCrash, idleConnection, trimmedWaiting, overtakenConsumer, loweredSegments, tinyOffsetSegments,
 		earlyDeletion, workOnFullDisk, jobWithoutRoom, compactedQueue, movedReplicaGone, remoteMetadataAway,
-		lostStillStored, forgottenProducer, datedByWrongClock,
+		lostStillStored, forgottenProducer, datedByWrongClock, otherLeader, leftToRetention,
 	} {
 		names = append(names, string(e))
 	}

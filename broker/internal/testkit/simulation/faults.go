@@ -348,7 +348,7 @@ func (r *run) stopOrKill(n *node) {
 	}
 	err := r.stop(n)
 	r.noteStop(n, err)
-	if r.isAlone() || (r.stepsInRound == 1 && !r.watermarks.mayStop(time.Now())) {
+	if r.isAlone() || (r.stepsInRound == 1 && !r.watermarks.mayStop("", time.Now())) {
 		r.checkCleanStop(n, err)
 	}
 }

@@ -164,27 +164,23 @@ func (r *run) topicsWithSetbacksOn(subject problem.Subject) (topics []*drawnTopi
 	return topics
 }
 
-// tightDisksOf returns the node that a problem is about and its log directories, unless they have room for anything.
-func (r *run) tightDisksOf(p problem.Problem) (*node, []string) {
-	if n := r.nodeOf(p.Subject); n != nil && r.draw.isTight() {
-		return n, n.logDirs
-	}
-	return nil, nil
-}
-
 func (r *run) isNearlyFull(p problem.Problem) bool {
-	n, logDirs := r.tightDisksOf(p)
-	return slices.ContainsFunc(logDirs, func(logDir string) bool {
+	n := r.nodeOf(p.Subject)
+	return n != nil && r.draw.isTight() && slices.ContainsFunc(n.logDirs, func(logDir string) bool {
 		used, _ := sizeBelow(n.disk.stored, logDir)
 		return used*100 >= r.space.size.Load()*nearlyFullPercent
 	})
 }
 
-// mayLackRoom reports whether the node of a problem has a replica whose copy would not fit on one of its disks.
-func (r *run) mayLackRoom(p problem.Problem) bool {
-	n, logDirs := r.tightDisksOf(p)
+func (r *run) mayLackRoom(p problem.Problem) bool { return r.lacksRoomForCopy(r.nodeOf(p.Subject)) }
+
+// lacksRoomForCopy reports whether a node has a replica whose copy would not fit on one of its disks.
+func (r *run) lacksRoomForCopy(n *node) bool {
+	if n == nil || !r.draw.isTight() {
+		return false
+	}
 	var fullest, largest int64
-	for _, logDir := range logDirs {
+	for _, logDir := range n.logDirs {
 		used, _ := sizeBelow(n.disk.stored, logDir)
 		fullest = max(fullest, used)
 		for _, dir := range n.directories() {
@@ -192,7 +188,7 @@ func (r *run) mayLackRoom(p problem.Problem) bool {
 			largest = max(largest, size)
 		}
 	}
-	return n != nil && !fits(largest, largest, r.space.size.Load()-fullest)
+	return !fits(largest, largest, r.space.size.Load()-fullest)
 }
 
 // mayLoseUnread reports whether the topic of a group can delete records.
@@ -201,7 +197,7 @@ func (r *run) mayLoseUnread(p problem.Problem) bool {
 	if !isDrawn {
 		return true // the topics of the readers and of the application have a short retention
 	}
-	return c.(*consumer).topic.allowed.deletes(time.Now().Add(-time.Hour), math.MaxInt32) ||
+	return c.(*consumer).topic.allowed.deletes("", time.Now().Add(-time.Hour), math.MaxInt32) ||
 		r.wasTrimmed(c.(*consumer).topic.name)
 }
 

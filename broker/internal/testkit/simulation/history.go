@@ -213,7 +213,7 @@ func (h *history) mayBeDeleted(e *entry) bool {
 
 // mayExpire reports whether retention or a full disk may have deleted a record. h.mu must be held.
 func (h *history) mayExpire(e *entry) bool {
-	return h.allowed.deletes(e.sent, h.bytes-e.bytesBefore+h.repeatedBytes)
+	return h.allowed.deletes(h.partition.String(), e.sent, h.bytes-e.bytesBefore+h.repeatedBytes)
 }
 
 // mayBeCompacted reports whether compaction may have removed a record. h.mu must be held.

@@ -233,9 +233,11 @@ func (r *run) noteStart(n *node) {
 }
 
 // directories returns the names in the log directories of a node.
-func (n *node) directories() (names []string) {
-	for _, dir := range n.logDirs {
-		entries, _ := n.disk.stored.List(dir) // one that is gone has none
+func (n *node) directories() []string { return listNames(n.disk.stored, n.logDirs) }
+
+func listNames(files vfs.FS, dirs []string) (names []string) {
+	for _, dir := range dirs {
+		entries, _ := files.List(dir) // one that is gone has none
 		for _, e := range entries {
 			names = append(names, e.Name())
 		}

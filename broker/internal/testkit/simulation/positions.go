@@ -165,7 +165,7 @@ func (c *consumer) mayBeOvertaken() bool {
 	// A slow one can pause before it fetches from the new start, and be restarted or overtaken meanwhile. Otherwise
 	// franz-go sends that fetch when its fetch of the node's other partitions has returned. Even a first refusal can be
 	// logged, before any poll: it continues the series of a consumer of an earlier topic with that name.
-	isTooLate := c.slow || c.topic.allowed.deletes(time.Now().Add(-fetchWait), 0)
+	isTooLate := c.slow || c.topic.allowed.deletes("", time.Now().Add(-fetchWait), 0)
 	return isTooLate && slices.ContainsFunc(c.topic.histories(), c.mayHaveMissed)
 }
 

@@ -198,7 +198,7 @@ type run struct {
 
 func newWorld(o Options) *world {
 	w := &world{options: o, random: rand.New(rand.NewPCG(o.Seed, 0)), logDirs: 1, hasStore: o.Application}
-	w.space = &space{nodes: map[string]*fullness{}}
+	w.space = &space{subjects: map[string]*fullness{}}
 	w.symptoms = symptoms()
 	w.watermarks = &watermarks{space: w.space, stop: 97}
 	for key, value := range o.Settings {

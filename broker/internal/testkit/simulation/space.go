@@ -18,8 +18,8 @@ type space struct {
 	size atomic.Int64 // 0 if they have room for anything
 
 	mu sync.Mutex
-	// nodes has the memory of each node by its name, and that of all together under "".
-	nodes map[string]*fullness
+	// subjects has the memory of the disks of each node and partition by its name, and that of all together under "".
+	subjects map[string]*fullness
 }
 
 // fullness is how full some disks have been.
@@ -31,44 +31,44 @@ type fullness struct {
 	overflowedAt time.Time
 }
 
-func (s *space) change(node string, apply func(*fullness)) {
+func (s *space) change(subjects []string, apply func(*fullness)) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	for _, name := range []string{node, ""} {
-		if s.nodes[name] == nil {
-			s.nodes[name] = &fullness{}
+	for _, name := range append(subjects, "") {
+		if s.subjects[name] == nil {
+			s.subjects[name] = &fullness{}
 		}
-		apply(s.nodes[name])
+		apply(s.subjects[name])
 	}
 }
 
-func (s *space) note(node string, used, size int64) {
+func (s *space) note(subjects []string, used, size int64) {
 	now := time.Now()
-	s.change(node, func(f *fullness) {
+	s.change(subjects, func(f *fullness) {
 		for percent := range min(used*100/size, 100) + 1 {
 			f.reached[percent] = now
 		}
 	})
 }
 
-func (s *space) noteOverflow(node string) {
-	s.change(node, func(f *fullness) { f.overflowedAt = time.Now() })
+func (s *space) noteOverflow(subjects []string) {
+	s.change(subjects, func(f *fullness) { f.overflowedAt = time.Now() })
 }
 
-// reachedSince reports whether a disk of a node, or of any node for "", has been that full since a time. Passing work
-// of its broker does not count.
-func (s *space) reachedSince(node string, percent int64, since time.Time) bool {
+// reachedSince reports whether a disk of a subject has been that full since a time. Passing work of its broker does not
+// count.
+func (s *space) reachedSince(subject string, percent int64, since time.Time) bool {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	f, level := s.nodes[node], max(percent, 0)
+	f, level := s.subjects[subject], max(percent, 0)
 	return f != nil && !f.reached[level].IsZero() && !f.reached[level].Before(since)
 }
 
-// hasOverflowed reports whether a disk of a node, or of any node for "", has lately had no room.
-func (s *space) hasOverflowed(node string) bool {
+// hasOverflowed reports whether a disk of a subject has lately had no room.
+func (s *space) hasOverflowed(subject string) bool {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	f := s.nodes[node]
+	f := s.subjects[subject]
 	return f != nil && time.Since(f.overflowedAt) < measureTime
 }
 
@@ -105,6 +105,11 @@ func (d *disk) logDirOf(name string) int {
 	}))
 }
 
+// subjectsIn returns the names of the node and of the partitions that it has in some log directories.
+func (d *disk) subjectsIn(logDirs ...string) []string {
+	return append(listNames(d.stored, logDirs), d.node)
+}
+
 // Device implements vfs.DeviceTeller.
 func (d *disk) Device(dir string) (uint64, error) { return uint64(d.logDirOf(dir)), nil }
 
@@ -117,7 +122,7 @@ func (d *disk) measureWith(logDir int, wanted int64) int64 {
 	if d.isFaulty() {
 		passing = 0 // the broker may be unable to remove them
 	}
-	d.space.note(d.node, used-passing+wanted, d.space.size.Load())
+	d.space.note(d.subjectsIn(d.logDirs[logDir]), used-passing+wanted, d.space.size.Load())
 	d.atMost[logDir].Store(used)
 	return used
 }
@@ -131,12 +136,12 @@ func (d *disk) Usage(dir string) (vfs.Usage, error) {
 	if size := d.space.size.Load(); size > 0 {
 		usage = vfs.Usage{Total: size, Free: max(0, size-d.measure(d.logDirOf(dir)))}
 		if usage.Free*100 < size*stopMargin {
-			d.space.noteOverflow(d.node)
+			d.space.noteOverflow(d.subjectsIn(d.logDirs[d.logDirOf(dir)]))
 		}
 	}
 	if d.full.Load() {
 		usage.Free = 0
-		d.space.note(d.node, usage.Total, usage.Total)
+		d.noteFilled()
 	}
 	return usage, nil
 }
@@ -161,7 +166,7 @@ func (d *disk) overflows(op faultfs.Op) bool {
 	}
 	if growth > 0 && d.measureWith(logDir, wanted)+growth > size {
 		d.refused.Store(true)
-		d.space.noteOverflow(d.node)
+		d.space.noteOverflow(d.subjectsIn(d.logDirs[logDir]))
 		return true
 	}
 	d.atMost[logDir].Add(max(growth, 0))

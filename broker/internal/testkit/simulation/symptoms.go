@@ -72,7 +72,7 @@ const (
 	ofAnOutage = `broker does not respond to heartbeats; broker is down; broker responds, but cannot reach this one;
 		cannot reach the broker; the metadata cannot be told of trims;
 		broker did not answer; broker failed with partitions; broker refused a change; broker refuses what the controller;
-		broker cannot do what the controller says; broker does not say where its logs end; broker cannot store records;
+		broker cannot do what the controller says; broker does not say where its logs end;
 		broker N cannot store records; broker N keeps pausing; broker cannot use its replicas; connection ended;
 		this broker is cut off; this broker closes the connections of clients; this broker's session has ended;
 		this broker lacks CPU; the metadata session has ended; ending the session of a node; metadata cannot be changed;

@@ -97,10 +97,10 @@ func (r *run) causesOn(node string) cause {
 	return causes
 }
 
-// wasFull reports whether a disk of a node, or of any node for "", has lately been full. A replica that catches up can
+// wasFull reports whether a disk of a subject of space has lately been full. A replica that catches up can
 // fill one before its broker has removed what is waiting. The writers judge whether that may stop them.
-func (r *run) wasFull(node string) bool {
-	return r.space.hasOverflowed(node) || r.watermarks.mayStopOn(node, time.Now().Add(-promisedWait))
+func (r *run) wasFull(subject string) bool {
+	return r.space.hasOverflowed(subject) || r.watermarks.mayStop(subject, time.Now().Add(-promisedWait))
 }
 
 // mayHaveUnreadDamage reports whether a node was damaged, and no round has ended in which it was started after the
@@ -209,9 +209,10 @@ func (r *run) isExcused(w warning) bool {
 		timestamp, err := strconv.ParseInt(w["timestamp"], 10, 64)
 		return excuses(datedByWrongClock, err == nil && timestamp <= r.latestWrongTime(node))
 	case w.is("waiting records were deleted"):
-		return excuses(trimmedWaiting, r.wasTrimmed(w["topic"])) || excuses(earlyDeletion, r.watermarks.mayDelete(time.Now()))
+		return excuses(trimmedWaiting, r.wasTrimmed(w["topic"])) ||
+			excuses(earlyDeletion, r.watermarks.mayDelete(w.partition(), time.Now()))
 	case w.is("the disk is above " + deletePercent):
-		return excuses(earlyDeletion, r.watermarks.mayDelete(time.Now()))
+		return excuses(earlyDeletion, r.watermarks.mayDelete(node, time.Now()))
 	case w.is("a share group reads a compacted topic"):
 		h := r.historyOf(w["topic"] + "-0")
 		return excuses(compactedQueue, h == nil || h.allowed.compacted) // without a history, it has just been deleted
@@ -221,7 +222,7 @@ func (r *run) isExcused(w warning) bool {
 	case w.is("objects in the remote store cannot be checked") && w.errorNames(systemtopic.RemoteMetadata):
 		return excuses(remoteMetadataAway, r.mayLackRemoteMetadata(node))
 	case w.failsWith(diskroom.ErrShortage):
-		return excuses(jobWithoutRoom, r.draw.isTight())
+		return excuses(jobWithoutRoom, r.wasFull(node) || r.lacksRoomForCopy(r.machine(node)))
 	case w.failsWith(syscall.ECONNRESET):
 		// A machine that loses its power closes no connection. An idle one fails when it is next used.
 		return excuses(idleConnection, r.hasJustBeenReset(node) && r.incidents.ever(byCrash, ""))
@@ -301,10 +302,17 @@ func (r *run) hasJustBeenReset(node string) bool {
 	return wasReset && time.Since(resetAt.(time.Time)) < calmDelay
 }
 
+// machine returns a copy of a node with the disk of its last process, or nil. Any goroutine may call it.
+func (r *run) machine(name string) *node {
+	stored, _ := r.machines.Load(name)
+	n, _ := stored.(*node)
+	return n
+}
+
 // hasDirectory reports whether the disk of a node has a replica now.
 func (r *run) hasDirectory(name, partition string) bool {
-	machine, isKnown := r.machines.Load(name)
-	return isKnown && slices.Contains(machine.(*node).directories(), partition)
+	n := r.machine(name)
+	return n != nil && slices.Contains(n.directories(), partition)
 }
 
 // mayLackRemoteMetadata reports whether a node, or one with a replica of __remote_log_metadata, has an outage.

@@ -92,9 +92,22 @@ func TestAWarningNeedsItsCauseOnItsNode(t *testing.T) {
 func TestAFullDiskExplainsOnlyTheWarningsOfItsNode(t *testing.T) {
 	for node, want := range map[string]bool{"node1": true, "node2": false} {
 		r := newJudgedRun(t, nil)
-		r.space.note("node1", 1, 1)
+		r.space.note([]string{"node1"}, 1, 1)
 		if got := r.accepts(`msg="disk is full" on=` + node); got != want {
 			t.Errorf("the warning of %s is explained: %t, want %t", node, got, want)
+		}
+	}
+}
+
+func TestAFullDiskExplainsOnlyTheDeletionsInItsPartitions(t *testing.T) {
+	for dir, want := range map[string]bool{"/logs/a-0": true, "/logs/a-1": false} {
+		r := newJudgedRun(t, nil)
+		r.watermarks.note(deletePercent, "90")
+		d := &disk{stored: crashfs.New(), node: "node1", logDirs: []string{"/logs"}, space: r.space}
+		r.check(d.stored.MkdirAll(dir))
+		d.noteFilled()
+		if got := r.historyOf("a-0").mayExpire(&entry{sent: time.Now()}); got != want {
+			t.Errorf("with %s on the full disk, a-0 may lose a record: %t, want %t", dir, got, want)
 		}
 	}
 }
@@ -182,6 +195,8 @@ func TestAnUncleanElectionNeedsACause(t *testing.T) {
 		{"the ISR runs", `[1]`, unclean, nil, ErrNeedlessElection},
 		{"the leader was in the ISR", `"[1 2]"`, unclean, []incident{down}, ErrNeedlessElection},
 		{"or in the ELR", `[1] "elr before"=[2]`, unclean, []incident{down}, ErrNeedlessElection},
+		{"and its disk has stalled", `"[1 2]"`, unclean, []incident{down, {causes: byStall, node: "node2"}}, nil},
+		{"and another disk has stalled", `"[1 2]"`, unclean, []incident{{causes: byStall, node: "node1"}}, ErrNeedlessElection},
 		{"and was damaged", `"[1 2]"`, unclean, []incident{down, {causes: byDamage, node: "node2"}}, nil},
 	} {
 		err := newJudgedRun(t, c.settings, c.had...).checkElection(parseWarning(line+c.before), true)

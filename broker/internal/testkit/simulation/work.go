@@ -249,16 +249,16 @@ func (r *run) isOwed(w owedWork) bool {
 	return isThere && (w.job != "compaction" || w.policy.replaced(segments, room) != nil)
 }
 
-// awaitWork requires that the work which is due now gets done. It gives up only if a full disk has stopped a replica
-// or a node, which then needs the operator.
+// awaitWork requires that the work which is due now gets done. It gives up a partition only if one of its disks is
+// full and has stopped a replica or a node, which then needs the operator.
 func (r *run) awaitWork(owed []owedWork, situation string) {
 	for began := time.Now(); len(owed) > 0 && r.sleep(workPause); {
 		owed = slices.DeleteFunc(owed, func(w owedWork) bool { return !r.isOwed(w) })
-		mayBeFull := r.draw.isTight() && r.causesOn("")&byFullDisk != 0
-		if len(owed) == 0 || r.journal.excuses(workOnFullDisk, mayBeFull && !r.isWhole()) {
-			return
+		isOnFullDisk := func(w owedWork) bool { return r.wasFull(w.history.partition.String()) }
+		if r.journal.excuses(workOnFullDisk, r.draw.isTight() && slices.ContainsFunc(owed, isOnFullDisk) && !r.isWhole()) {
+			owed = slices.DeleteFunc(owed, isOnFullDisk)
 		}
-		if time.Since(began) > workTime {
+		if len(owed) > 0 && time.Since(began) > workTime {
 			w := owed[0]
 			r.failf("%w: %s, %s has not removed %s of %s from %s within %v",
 				ErrWorkUndone, situation, w.job, w.witness, w.history.name, w.node.name(), workTime)
@@ -269,11 +269,10 @@ func (r *run) awaitWork(owed []owedWork, situation string) {
 // checkWaitForRoom requires that a compaction which says that it waits has a segment whose copy may not fit.
 func (r *run) checkWaitForRoom(w warning) error {
 	h := r.historyOf(w.partition())
-	machine, isKnown := r.machines.Load(w["on"])
-	if h == nil || !isKnown || r.hasHadFaultLately() {
+	n := r.machine(w["on"])
+	if h == nil || n == nil || r.hasHadFaultLately() {
 		return nil // a fault, or a replica that catches up after it, may have taken the room
 	}
-	n := machine.(*node)
 	segments, room := h.readSegments(n, r.latestWrongTime(n.name())), r.roomBeside(n, h)
 	if len(segments) < 2 || n.hasOtherCopies() {
 		return nil

@@ -6,7 +6,6 @@ import (
 	"fmt"
 	"math"
 	"math/rand/v2"
-	"strings"
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kerr"
@@ -338,12 +337,13 @@ func (w *writer) encode(p *pending, earlier int) {
 func (w *writer) mayBeRefused(p *pending, err error) bool {
 	switch {
 	case errors.Is(err, kerr.KafkaStorageError):
-		forSpace := strings.Contains(err.Error(), stopPercent)
-		return w.run.watermarks.mayStop(time.Now()) || (!forSpace && !w.run.isCalm())
+		leader := fmt.Sprint("node", w.leader)
+		hasFault := w.run.incidents.present(leader)&(byDiskError|byStall|byFullDisk|byDamage) != 0
+		return hasFault || w.run.watermarks.mayStop(leader, time.Now())
 	case errors.Is(err, kerr.RecordListTooLarge):
 		return p.size > w.history.allowed.largestValues()
 	case errors.Is(err, kerr.OutOfOrderSequenceNumber):
-		return true // it may come from a deposed leader
+		return w.run.journal.excuses(otherLeader, w.epoch != w.lastEpoch || !w.run.isCalm())
 	case isFenced(err):
 		return w.mayBeFenced()
 	case errors.Is(err, kerr.ConcurrentTransactions):
@@ -360,8 +360,9 @@ func (r *run) watchWriters() {
 			if cause == nil || !r.availability.waited(since) {
 				continue
 			}
-			// In the standard setup, the other nodes take over from one whose disk is full.
-			if r.draw.standard || !r.watermarks.mayStop(time.Now().Add(-promisedWait)) {
+			// In the standard setup, the other nodes take over from one whose disk is full. Elsewhere any disk may hold
+			// up a writer, since it needs the quorum for its id and a coordinator for its transactions.
+			if r.draw.standard || !r.watermarks.mayStop("", time.Now().Add(-promisedWait)) {
 				r.failf("%w: %s has taken no write for %v: %v", kindOfWait(cause), h.name, r.availability.patience(), cause)
 			}
 		}
