@@ -300,7 +300,11 @@ func TestAddPartitionsTimesOut(t *testing.T) {
 			Topics: []kmsg.AddPartitionsToTxnRequestTopic{{Topic: "t", Partitions: []int32{0}}}}
 		l.want("add", l.Call(3, add).Expire(), kerr.CoordinatorNotAvailable)
 		l.replicate(txnLog, 0)
-		kafkatest.WantCode(t, "add again", p.AddPartitions("t", 0), nil)
+		end := l.log(txnLog, 0).EndOffset()
+		again := l.Call(3, add)
+		waittest.For(t, func() bool { return l.log(txnLog, 0).EndOffset() > end })
+		l.replicate(txnLog, 0)
+		l.want("add again", again, nil)
 	})
 }
 

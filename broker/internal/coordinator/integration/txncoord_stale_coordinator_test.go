@@ -95,6 +95,27 @@ func TestRepeatedEndWaitsForTheFollowers(t *testing.T) {
 	})
 }
 
+// It also takes an addition to the next transaction for a repetition. The records of that one would then come before
+// the successor's marker, and get the outcome of the earlier transaction.
+func TestRepeatedAdditionWaitsForTheFollowers(t *testing.T) {
+	for name, add := range map[string]func(*kafkatest.TxnClient) int16{
+		"partitions": func(p *kafkatest.TxnClient) int16 { return p.AddPartitions("out", 0) },
+		"offsets":    func(p *kafkatest.TxnClient) int16 { return p.AddOffsets("g") },
+	} {
+		brokertest.Subtest(t, name, func(t testing.TB) {
+			b := brokertest.StartReplicated(t, broker.Config{}, "transaction.state.log.num.partitions", "1")
+			c := b.Dial()
+			c.FindTxnCoordinator("t")
+			c.AutoCreate("out")
+			p := c.InitTxn("t", false)
+			kafkatest.WantCode(t, "add", add(p), nil)
+			kafkatest.WantCode(t, "repeated add", add(p), nil)
+
+			wantRetryWhenReplaced(t, b, func() int16 { return add(p) })
+		})
+	}
+}
+
 // The producer has gone on with the successor, so its requests contradict the state of the replaced coordinator.
 func TestReplacedCoordinatorFencesNobody(t *testing.T) {
 	for name, c := range map[string]struct {
