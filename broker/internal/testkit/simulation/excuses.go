@@ -25,6 +25,7 @@ const (
 	forgottenProducer excuse = "a transaction is aborted, because a new replica has no batch of its producer"
 	otherLeader       excuse = "a new or a deposed leader lacks the earlier batches of a producer"
 	leftToRetention   excuse = "a node that has restarted leaves trimmed records to retention"
+	starvedStop       excuse = "a node with a few percent of a CPU is killed before its stop is complete"
 	workOnFullDisk    excuse = "a full disk stops a replica before retention or compaction is done"
 
 	// These are about warnings.
@@ -54,7 +55,7 @@ func allExcuses() (names []string) {
 		lostMarker, compactedOutcome, damagedNode, unrecordedDeletion, stillSetAside, unreplayedRecords,
 		movedAfterCrash, idleConnection, trimmedWaiting, overtakenConsumer, loweredSegments, tinyOffsetSegments,
 		earlyDeletion, workOnFullDisk, jobWithoutRoom, compactedQueue, movedReplicaGone, remoteMetadataAway,
-		lostStillStored, forgottenProducer, datedByWrongClock, otherLeader, leftToRetention,
+		lostStillStored, forgottenProducer, datedByWrongClock, otherLeader, leftToRetention, starvedStop,
 	} {
 		names = append(names, string(e))
 	}

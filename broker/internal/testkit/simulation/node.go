@@ -324,7 +324,9 @@ func (r *run) stop(n *node) error {
 
 // checkCleanStop takes the result of stop. A node may be kept from storing a last moment, and then keeps its disk.
 func (r *run) checkCleanStop(n *node, err error) {
-	if err != nil && !errors.Is(err, backup.ErrNodeIncomplete) {
+	// A stop needs some fifty syncs in a row, each of which then ends in a later time slice.
+	isStarved := errors.Is(err, context.DeadlineExceeded) && n.disk.paused.period.Load() > int64(100*time.Millisecond)
+	if err != nil && !errors.Is(err, backup.ErrNodeIncomplete) && !r.journal.excuses(starvedStop, isStarved) {
 		r.failf("%s does not stop cleanly: %w", n.name(), err)
 	}
 }
