@@ -186,7 +186,7 @@ func (r *run) isExcused(w warning) bool {
 		return true // any of its files may be wrong in any way, and each has warnings of its own
 	}
 	switch {
-	case w.is(refusedClient):
+	case w.is(refusedClient, "write refused"):
 		return r.mayRefuse(w)
 	case w.is("replica is damaged", "replica is set aside and copied") && w.failsWith(log.ErrStartDisputed):
 		return excuses(unrecordedDeletion, r.mayLackLogStart(node, w.partition()))
