@@ -273,7 +273,7 @@ func TestFoundBeforeTheMove(t *testing.T) {
 		}
 		var add txn.Effects
 		txns.Event("t", func(x *txn.Txn, at txn.Instant) txn.Effects {
-			add = x.Add(at, t, sender, out, 0)
+			add = x.Add(at, t, sender, out, 0, false)
 			return txn.Effects{}
 		})
 		if len(add.Replies) != 1 || add.Replies[0].Err != kerr.NotCoordinator {

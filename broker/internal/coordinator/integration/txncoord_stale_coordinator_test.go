@@ -116,6 +116,21 @@ func TestRepeatedAdditionWaitsForTheFollowers(t *testing.T) {
 	}
 }
 
+func TestASingleBrokerStoresNoRepeatedAddition(t *testing.T) {
+	brokertest.Run(t, func(t testing.TB) {
+		b, _ := brokertest.StartTxns(t, t.TempDir())
+		p := b.Dial().InitTxn("t", false)
+		kafkatest.WantCode(t, "add", p.AddOffsets("g"), nil)
+		state := b.Topic(replica.TransactionsTopic)
+		stored := state.Partition(int32(coordinator.PartitionForKey("t", len(state.Partitions())))).Log
+		end := stored.EndOffset()
+		kafkatest.WantCode(t, "repeated add", p.AddOffsets("g"), nil)
+		if stored.EndOffset() != end {
+			t.Error("the repetition was stored")
+		}
+	})
+}
+
 // The producer has gone on with the successor, so its requests contradict the state of the replaced coordinator.
 func TestReplacedCoordinatorFencesNobody(t *testing.T) {
 	for name, c := range map[string]struct {

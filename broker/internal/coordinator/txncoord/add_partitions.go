@@ -84,9 +84,9 @@ func (c *Coordinator) addPartitions(req api.Request, a *pendingAdd, in *addReque
 		if a.deadline.IsZero() {
 			a.deadline = p.Deadline(time.Now())
 		}
-		one := a.expect(out)
+		one, confirm := a.expect(out), c.mayBeReplaced(in.TransactionalID)
 		p.Event(in.TransactionalID, func(t *txn.Txn, at txn.Instant) txn.Effects {
-			return t.Add(at, one, sender, partitions, version)
+			return t.Add(at, one, sender, partitions, version, confirm)
 		})
 	}
 }
@@ -239,8 +239,9 @@ func (c *Coordinator) handleAddOffsetsToTxn(ctx context.Context, req api.Request
 		return wire.Reply{Body: wire.Message(respond(rejection(err)))}
 	}
 	sender := txn.Producer{ID: r.ProducerID, Epoch: r.ProducerEpoch}
+	confirm := c.mayBeReplaced(r.TransactionalID)
 	return c.submit(req, r.TransactionalID, respond, func(t *txn.Txn, now txn.Instant, w txn.Waiter) txn.Effects {
-		return t.Add(now, w, sender, []txn.Partition{at}, 0)
+		return t.Add(now, w, sender, []txn.Partition{at}, 0, confirm)
 	})
 }
 

@@ -37,9 +37,7 @@ func (c *Coordinator) handleEndTxn(ctx context.Context, req api.Request) wire.Re
 		Commit:   r.Commit,
 		Bump:     r.Version >= endBumpVersion,
 		Fresh:    -1,
-	}
-	if p, err := c.Find(r.TransactionalID); err != nil || p.Partition.Leadership().Replicated() {
-		end.Confirm = true
+		Confirm:  c.mayBeReplaced(r.TransactionalID),
 	}
 	if end.Bump && (r.ProducerEpoch >= txn.LastEpochs || r.ProducerEpoch < 0) {
 		var err *kerr.Error

@@ -133,7 +133,7 @@ func (g *Guard) Prepare(wake func()) {
 		prep.stopTimeout = g.c.After(time.Until(deadline), timeOut)
 	}
 	g.shard.Event(g.write.TransactionalID, func(t *txn.Txn, at txn.Instant) txn.Effects {
-		return t.Add(at, prep, g.write.Producer, g.write.Partitions, 2)
+		return t.Add(at, prep, g.write.Producer, g.write.Partitions, 2, false)
 	})
 }
 

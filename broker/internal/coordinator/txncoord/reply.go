@@ -53,7 +53,7 @@ func (a *pendingReply) Poll(now time.Time) (wire.Reply, bool) {
 		if !coordinator.Expired(a.deadline, now) {
 			return wire.Reply{}, false
 		}
-		r = new(rejection(kerr.CoordinatorNotAvailable)) // a retry waits for the write, and then finds its result
+		r = new(rejection(kerr.CoordinatorNotAvailable)) // a retry waits for this write first
 	}
 	a.coordinator.ReportRefusal(a.req, r.Err)
 	return wire.Reply{Body: wire.Message(a.respond(*r))}, true

@@ -73,6 +73,12 @@ func (p *shard) apply(s *slot, e txn.Effects) {
 	}
 }
 
+// mayBeReplaced reports whether another broker could be the coordinator of a transactional id without this one knowing.
+func (c *Coordinator) mayBeReplaced(id string) bool {
+	p, err := c.Find(id)
+	return err != nil || p.Partition.Leadership().Replicated()
+}
+
 // needsConfirmation reports whether err ends a producer, and may be wrong. A coordinator that has been replaced without
 // knowing it lacks the epochs and transactions that the producer has got from its successor.
 func (p *shard) needsConfirmation(err *kerr.Error) bool {

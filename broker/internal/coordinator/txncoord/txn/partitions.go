@@ -9,15 +9,15 @@ import (
 // Add makes partitions part of the producer's transaction, and begins one if there is none: AddPartitionsToTxn, AddOffsetsToTxn, and what a
 // producer of transaction version 2 sends without asking first. Version is the client's transaction version. Answered when it is durable.
 //
-// With version 2, a repetition is answered at once. Below it, the next transaction has the same epoch and looks like a
-// repetition to a coordinator that has been replaced without knowing it, so the state is stored again.
-func (t *Txn) Add(at Instant, w Waiter, p Producer, partitions []Partition, version int16) Effects {
+// A repetition is answered at once, unless confirm says that the coordinator may have been replaced without knowing it.
+// Below version 2, the next transaction has the same epoch and then looks like a repetition, so the state is stored again.
+func (t *Txn) Add(at Instant, w Waiter, p Producer, partitions []Partition, version int16, confirm bool) Effects {
 	return t.attempt(at, w, func(s *step) *kerr.Error {
 		if err := t.mayChange(p); err != nil {
 			return err
 		}
 		isNew := func(p Partition) bool { return !contains(t.meta.partitions, p) }
-		if version >= 2 && t.meta.state == Ongoing && !slices.ContainsFunc(partitions, isNew) {
+		if (version >= 2 || !confirm) && t.meta.state == Ongoing && !slices.ContainsFunc(partitions, isNew) {
 			s.done(w, p)
 			return nil
 		}

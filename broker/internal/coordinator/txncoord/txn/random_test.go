@@ -322,7 +322,7 @@ func (w *world) write(c *process) {
 			default:
 				w.lost(c)
 			}
-		}), c.who, []Partition{at(p)}, version))
+		}), c.who, []Partition{at(p)}, version, true))
 	case c.added[p], w.r.IntN(20) == 0: // the second is wrong of the client
 		w.append(c, c.now, p)
 	}
