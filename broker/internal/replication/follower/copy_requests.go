@@ -14,7 +14,8 @@ import (
 	"gregor/log"
 )
 
-var errOvertaken = errors.New("the leader's disk no longer has the records that the copy needs")
+var errOvertaken = errors.New("the leader's disk no longer has the records that the copy needs; " +
+	"raise the topic's retention or follower.replication.throttled.rate")
 
 // connectionError is a failure of the connection, as opposed to an error code for the partition.
 type connectionError struct{ error }
@@ -57,7 +58,7 @@ func (c *copier) fetch(ctx context.Context, offset int64) (*kmsg.FetchResponseTo
 	r := &resp.Topics[0].Partitions[0]
 	err = kerr.ErrorForCode(r.ErrorCode)
 	if errors.Is(err, kerr.OffsetOutOfRange) || errors.Is(err, kerr.OffsetMovedToTieredStorage) {
-		return nil, fmt.Errorf("%w, from offset %d on: %w", errOvertaken, offset, err)
+		return nil, fmt.Errorf("copying offset %d: %w: %w", offset, errOvertaken, err)
 	}
 	return r, err
 }
