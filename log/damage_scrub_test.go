@@ -132,6 +132,26 @@ func TestARebuildNamesTheReadErrorOfAnIndex(t *testing.T) {
 	}
 }
 
+func TestALowerIndexIntervalCausesNoWarning(t *testing.T) {
+	o := options(newFS(t))
+	o.Config.IndexIntervalBytes, o.Config.SegmentBytes = 1<<20, 3*smallSegment
+	l := mustOpen(t, o)
+	follower := l.Follow(9)
+	for i := range int64(4) {
+		mustFollow(t, follower, batchOf(t, 1, smallSegment*3/4, 1000+i, batch.Options{BaseOffset: i}))
+	}
+	must(t, errors.Join(l.Flush(), follower.SetHighWatermark(l.EndOffset()), l.Close()))
+
+	lines := &logLines{}
+	o.Config.IndexIntervalBytes, o.Logger, o.RecoveryPoint = 1, lines.logger(), 4
+	l = mustOpen(t, o)
+	t.Cleanup(l.Abandon)
+	must(t, l.SegmentAt(0).segment.loadIndexes())
+	if !lines.has("rebuilding the indexes") || lines.has("level=WARN") {
+		t.Errorf("want a rebuild without a warning: %s", lines.buf.String())
+	}
+}
+
 func TestDamagedIndexesAreRebuilt(t *testing.T) {
 	var sealed []byte
 	for i := range int64(4) {

@@ -1,10 +1,12 @@
 package log
 
 import (
+	"context"
 	"errors"
 	"fmt"
 	"io"
 	"io/fs"
+	"log/slog"
 	"math"
 
 	"gregor/internal/invariants"
@@ -30,7 +32,12 @@ func (s *segment) loadIndexes() error {
 		err = s.checkSealed()
 	}
 	if errors.Is(err, errIndex) {
-		s.log.logger.Warn("rebuilding the indexes of a segment", "file", s.path(logExt), "reason", err)
+		level := slog.LevelWarn
+		if errors.Is(err, errSparseIndex) {
+			level = slog.LevelInfo
+		}
+		s.log.logger.Log(context.Background(), level, "rebuilding the indexes of a segment", "file", s.path(logExt),
+			"reason", err)
 		err = s.rebuildIndexes()
 	}
 	var corrupt *CorruptError
@@ -48,6 +55,9 @@ func (s *segment) loadIndexes() error {
 const smallSegment = 64 << 10
 
 var errIndex = errors.New("index does not match the log")
+
+// errSparseIndex is no sign of damage, because index.interval.bytes may have been lowered.
+var errSparseIndex = fmt.Errorf("%w and its index.interval.bytes", errIndex)
 
 // checkSealed compares the last entries of the indexes with the segment. If they match, the indexes are complete.
 func (s *segment) checkSealed() error {
@@ -103,7 +113,7 @@ func (s *segment) checkTail(file vfs.File, newest int64) error {
 			return s.damaged(&scan, err)
 		}
 		if scan.at-pos > enough {
-			return fmt.Errorf("%w: no entry for the last %d bytes", errIndex, scan.end-pos)
+			return fmt.Errorf("%w: no entry for the last %d bytes", errSparseIndex, scan.end-pos)
 		}
 		if scan.entry.MaxTimestamp > max(newest, noTime) {
 			return fmt.Errorf("%w: the largest timestamp is not %d", errIndex, newest)
