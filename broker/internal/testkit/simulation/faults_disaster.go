@@ -79,6 +79,8 @@ func (r *run) beginLostMajority(n *node) func() {
 		r.incidents.add(&incident{causes: byDamage, node: n.name(), ended: time.Now()})
 	}
 	return func() {
+		// A node that still leads the quorum would write to its log that its stop takes it out of each ISR.
+		r.sleep(settleTime)
 		r.journal.printf("recover the quorum on %s", survivor.name())
 		_ = r.stop(survivor) // without a quorum it cannot hand anything over
 		r.kill(survivor)
