@@ -7,6 +7,7 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"maps"
 	"path/filepath"
 	"slices"
 	"strings"
@@ -30,7 +31,7 @@ var ErrNotErased = errors.New("a deleted record is still on a disk")
 type erasedRecord struct {
 	topic   *drawnTopic
 	deleted bool  // with its topic, rather than by a trim
-	expired bool  // retention or a full disk may have deleted it too
+	mayStay bool  // see mayBeLeftToRetention
 	trimEnd int64 // the highest offset of an acknowledged trim of its partition
 }
 
@@ -42,14 +43,16 @@ func (r *run) awaitErased() {
 		r.journal.printf("enlarge the disks to %d MiB", r.space.size.Add(15*r.space.size.Load())>>20)
 	}
 	erased := r.erasedRecords()
+	search := func() error { return cmp.Or(r.searchDisks(erased), r.searchStore(erased)) }
 	for began := time.Now(); len(erased) > 0; {
-		err := cmp.Or(r.searchDisks(erased), r.searchStore(erased))
+		err := search()
 		if err == nil {
 			return
 		}
 		r.journal.printf("the search of the disks goes on: %v", err)
 		if time.Since(began) >= erasureTime {
-			r.check(err)
+			maps.DeleteFunc(erased, func(_ string, e erasedRecord) bool { return e.mayStay })
+			r.journal.excuses(leftToRetention, r.check(search()))
 			return
 		}
 		if !r.sleep(searchPause) {
@@ -69,7 +72,8 @@ func (r *run) erasedRecords() map[string]erasedRecord {
 				// A retry may have stored the record again above the trim.
 				if deleted || (e.trimmed && !e.repeatable) {
 					name := fmt.Sprint(h.name, " ", e.number)
-					erased[name] = erasedRecord{topic: t, deleted: deleted, expired: h.mayExpire(e), trimEnd: h.trimConfirmed}
+					mayStay := !deleted && r.mayBeLeftToRetention(h, e)
+					erased[name] = erasedRecord{topic: t, deleted: deleted, mayStay: mayStay, trimEnd: h.trimConfirmed}
 				}
 			}
 			h.mu.Unlock()
@@ -82,7 +86,7 @@ func (r *run) searchDisks(erased map[string]erasedRecord) error {
 	for _, n := range r.nodes {
 		for _, f := range r.files(n) {
 			for _, name := range namesIn(f.content) {
-				if e, found := erased[name]; found && !e.mayStayIn(f.path) && !r.isLeftToRetention(e) {
+				if e, found := erased[name]; found && !e.mayStayIn(f.path) {
 					return fmt.Errorf("%w: %s has record %q in %s", ErrNotErased, n.name(), name, f.path)
 				}
 			}
@@ -91,11 +95,12 @@ func (r *run) searchDisks(erased map[string]erasedRecord) error {
 	return nil
 }
 
-// isLeftToRetention reports whether a restart may have made a trim look like retention, which has a later deadline. The
-// node need not be the one that has the record, since followers learn of trims from their leader.
-func (r *run) isLeftToRetention(e erasedRecord) bool {
-	hasRestarted := func(i *incident) bool { return i.syncedEnds != nil }
-	return r.journal.excuses(leftToRetention, e.expired && !e.deleted && r.incidents.find(hasRestarted) != nil)
+// mayBeLeftToRetention reports whether the restart of a replica may have made the trim of a record look like retention,
+// which has a later deadline. That concerns all replicas, since they learn of trims from their leader. h.mu must be held.
+func (r *run) mayBeLeftToRetention(h *history, e *entry) bool {
+	return r.incidents.find(func(i *incident) bool {
+		return i.syncedEnds != nil && slices.Contains(i.replicas, h.partition.String()) && i.lastedInto(e.sent)
+	}) != nil && h.mayExpire(e)
 }
 
 // searchStore requires that the store has no record of a deleted topic, and no segment that a trim has passed.
@@ -104,7 +109,7 @@ func (r *run) searchStore(erased map[string]erasedRecord) error {
 	if r.draw.backup {
 		return nil
 	}
-	isKept := func(name string) bool { return erased[name].topic == nil || r.isLeftToRetention(erased[name]) }
+	isKept := func(name string) bool { return erased[name].topic == nil }
 	for _, key := range r.store.Keys() {
 		object, err := r.store.Get(r.ctx, key, 0, -1)
 		if err != nil {

@@ -25,7 +25,7 @@ const (
 	forgottenProducer excuse = "a transaction is aborted, because a new replica has no batch of its producer"
 	otherLeader       excuse = "a new or a deposed leader lacks the earlier batches of a producer"
 	leftToRetention   excuse = "a node that has restarted leaves trimmed records to retention"
-	starvedStop       excuse = "a node with a few percent of a CPU is killed before its stop is complete"
+	starvedStop       excuse = "a node with two percent of a CPU is killed before its stop is complete"
 	workOnFullDisk    excuse = "a full disk stops a replica before retention or compaction is done"
 
 	// These are about warnings.

@@ -325,7 +325,7 @@ func (r *run) stop(n *node) error {
 // checkCleanStop takes the result of stop. A node may be kept from storing a last moment, and then keeps its disk.
 func (r *run) checkCleanStop(n *node, err error) {
 	// A stop needs some fifty syncs in a row, each of which then ends in a later time slice.
-	isStarved := errors.Is(err, context.DeadlineExceeded) && n.disk.paused.period.Load() > int64(100*time.Millisecond)
+	isStarved := errors.Is(err, context.DeadlineExceeded) && n.disk.paused.period.Load() >= int64(time.Second/2)
 	if err != nil && !errors.Is(err, backup.ErrNodeIncomplete) && !r.journal.excuses(starvedStop, isStarved) {
 		r.failf("%s does not stop cleanly: %w", n.name(), err)
 	}
