@@ -97,6 +97,32 @@ func TestLogWithoutRecordsCatchesUpFromTheBucket(t *testing.T) {
 	})
 }
 
+func TestLogWithOnlyRemoteRecordsCatchesUpFromTheBucket(t *testing.T) {
+	brokertest.Run(t, func(t testing.TB) {
+		s, dir := newContinuousSite(t), t.TempDir()
+		boot := func() *brokertest.Broker {
+			soon := s.settings("log.initial.task.delay.ms", "0", "log.retention.check.interval.ms", "100")
+			return brokertest.New(t, broker.Config{}, dir, soon...).MustStart()
+		}
+		b := boot()
+		b.Dial().CreateTopic("t", 1, append(tiered(), "flush.messages", "1000", "local.retention.ms", "1")...)
+		s.put(b, "t", "a")
+		waittest.For(t, func() bool { return b.Partition("t", 0).Log.LocalStart() == 1 })
+		b.Dial().IncrementalAlter(kmsg.ConfigResourceTypeTopic, "t", false, kafkatest.Set("local.retention.ms", "-2"))
+		b.Kill()
+		putBack := s.snapshot(filepath.Join(dir, "t-0"))
+
+		// A power cut takes all that was written since the last segment has left the disk.
+		b = boot()
+		s.put(b, "t", "b")
+		s.awaitBackup()
+		b.Kill()
+		putBack()
+		s.must(os.Remove(filepath.Join(dir, "gregor-sync-points"))) // it is not synced either
+		s.want("records", s.values(boot(), "t"), "[a b]")
+	})
+}
+
 func TestOldCopyFollowsTheTrimsOfItsBackup(t *testing.T) {
 	// A copy whose last record the backup no longer has may hold other records, so it keeps them until a repair.
 	for firstTrim, want := range map[int64]string{0: "[a]", 1: "[kept later]"} {

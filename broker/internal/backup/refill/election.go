@@ -171,8 +171,8 @@ func extend(ctx context.Context, s source, t target, p *seed.Plan) error {
 	slice, _ := t.log.Fetch(log.FetchRequest{Offset: end - 1, Limit: log.ToLogEnd, MinOne: true})
 	last, _ := slice.Detach()
 	stored := p.Extents(end - 1)
-	// Retention or a trim may have left no batch that could differ.
-	isEmpty := end > 0 && end == t.log.StartOffset()
+	// Retention, local retention or a trim may have left no batch that could differ.
+	isEmpty := end > 0 && end == t.log.LocalStart()
 	if (len(last) == 0 && !isEmpty) || len(stored) == 0 {
 		return errNoPrefix
 	}
