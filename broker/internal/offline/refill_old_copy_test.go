@@ -97,30 +97,40 @@ func TestLogWithoutRecordsCatchesUpFromTheBucket(t *testing.T) {
 	})
 }
 
-func TestLogWithOnlyRemoteRecordsCatchesUpFromTheBucket(t *testing.T) {
-	brokertest.Run(t, func(t testing.TB) {
-		s, dir := newContinuousSite(t), t.TempDir()
-		boot := func() *brokertest.Broker {
-			soon := s.settings("log.initial.task.delay.ms", "0", "log.retention.check.interval.ms", "100")
-			return brokertest.New(t, broker.Config{}, dir, soon...).MustStart()
-		}
-		b := boot()
-		b.Dial().CreateTopic("t", 1, append(tiered(), "flush.messages", "1000", "local.retention.ms", "1")...)
-		s.put(b, "t", "a")
-		waittest.For(t, func() bool { return b.Partition("t", 0).Log.LocalStart() == 1 })
-		b.Dial().IncrementalAlter(kmsg.ConfigResourceTypeTopic, "t", false, kafkatest.Set("local.retention.ms", "-2"))
-		b.Kill()
-		putBack := s.snapshot(filepath.Join(dir, "t-0"))
+func TestLogWithOnlyRemoteRecordsCatchesUpFromItsOwnHistory(t *testing.T) {
+	for epoch, want := range map[string]string{"0": "[b]", "7": "[]"} {
+		brokertest.Subtest(t, "epoch "+epoch, func(t testing.TB) {
+			s, dir := newContinuousSite(t), t.TempDir()
+			boot := func() *brokertest.Broker {
+				soon := s.settings("log.initial.task.delay.ms", "0", "log.retention.check.interval.ms", "100")
+				return brokertest.New(t, broker.Config{}, dir, soon...).MustStart()
+			}
+			b := boot()
+			b.Dial().CreateTopic("t", 1, append(tiered(), "flush.messages", "1000", "local.retention.ms", "1")...)
+			s.put(b, "t", "a")
+			waittest.For(t, func() bool { return b.Partition("t", 0).Log.LocalStart() == 1 })
+			b.Dial().IncrementalAlter(kmsg.ConfigResourceTypeTopic, "t", false, kafkatest.Set("local.retention.ms", "-2"))
+			b.Kill()
+			putBack := s.snapshot(filepath.Join(dir, "t-0"))
 
-		// A power cut takes all that was written since the last segment has left the disk.
-		b = boot()
-		s.put(b, "t", "b")
-		s.awaitBackup()
-		b.Kill()
-		putBack()
-		s.must(os.Remove(filepath.Join(dir, "gregor-sync-points"))) // it is not synced either
-		s.want("records", s.values(boot(), "t"), "[a b]")
-	})
+			// A power cut takes all that was written since the last segment has left the disk.
+			b = boot()
+			s.put(b, "t", "b")
+			s.awaitBackup()
+			b.Kill()
+			putBack()
+			s.must(os.Remove(filepath.Join(dir, "gregor-sync-points"))) // it is not synced either
+			epochs := []byte("0\n1\n" + epoch + " 0\n")
+			s.must(os.WriteFile(filepath.Join(dir, "t-0", "leader-epoch-checkpoint"), epochs, 0o600))
+			s.must(os.RemoveAll(filepath.Join(dir, "gregor-manifest"))) // it has a checksum of the epochs
+			b = boot()
+			defer b.Kill() // a stop reports the records that were not continued
+			l := b.Partition("t", 0).Log
+			slice, _ := l.Fetch(log.FetchRequest{Offset: 1, Limit: log.ToLogEnd, MinOne: true})
+			local, _ := slice.Detach()
+			s.want("records", kafkatest.Values(t, local, 1), want)
+		})
+	}
 }
 
 func TestOldCopyFollowsTheTrimsOfItsBackup(t *testing.T) {

@@ -171,12 +171,13 @@ func extend(ctx context.Context, s source, t target, p *seed.Plan) error {
 	slice, _ := t.log.Fetch(log.FetchRequest{Offset: end - 1, Limit: log.ToLogEnd, MinOne: true})
 	last, _ := slice.Detach()
 	stored := p.Extents(end - 1)
-	// Retention, local retention or a trim may have left no batch that could differ.
-	isEmpty := end > 0 && end == t.log.LocalStart()
-	if (len(last) == 0 && !isEmpty) || len(stored) == 0 {
+	// Retention or a trim may have left no batch that could differ. Of one that is only in the store, the epoch is known.
+	endsInStore := end == t.log.LocalStart() && p.EpochAt(end-1) == logend.LastEpoch(t.log)
+	needsNoBatch := end > 0 && (end == t.log.StartOffset() || endsInStore)
+	if (len(last) == 0 && !needsNoBatch) || len(stored) == 0 {
 		return errNoPrefix
 	}
-	found, skips := isEmpty, false
+	found, skips := needsNoBatch, false
 	write := func(batches []byte) error {
 		for len(batches) > 0 {
 			e, err := batch.ReadEntry(batches)
@@ -191,7 +192,7 @@ func extend(ctx context.Context, s source, t target, p *seed.Plan) error {
 			compacted := leavesHole || (!skips && extents.LacksRecords(e, batches))
 			switch {
 			case e.LastOffset < end:
-				found = isEmpty || bytes.Equal(batches[:e.Size], last)
+				found = needsNoBatch || bytes.Equal(batches[:e.Size], last)
 			case !found || compacted:
 				err = errNoPrefix
 			default:

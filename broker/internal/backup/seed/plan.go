@@ -129,6 +129,14 @@ func (p *Plan) LastEpoch() int32 {
 	return replica.NoEpoch
 }
 
+// EpochAt returns the leader epoch that the backup of a tiered partition has for an offset, or -1.
+func (p *Plan) EpochAt(offset int64) int32 {
+	if p.Stored == nil {
+		return replica.NoEpoch
+	}
+	return layout.EpochAt(startsByEpoch(p.Stored.Epochs), offset)
+}
+
 // Extents returns those that have offsets at or above from.
 func (p *Plan) Extents(from int64) extents.List {
 	if p.Stored == nil {
