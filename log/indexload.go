@@ -56,7 +56,7 @@ const smallSegment = 64 << 10
 
 var errIndex = errors.New("index does not match the log")
 
-// errSparseIndex is no sign of damage, because index.interval.bytes may have been lowered.
+// errSparseIndex proves no damage: the file may have been shortened, or index.interval.bytes lowered.
 var errSparseIndex = fmt.Errorf("%w and its index.interval.bytes", errIndex)
 
 // checkSealed compares the last entries of the indexes with the segment. If they match, the indexes are complete.

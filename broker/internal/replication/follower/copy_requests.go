@@ -15,7 +15,7 @@ import (
 )
 
 var errOvertaken = errors.New("the leader's disk no longer has the records that the copy needs; " +
-	"raise the topic's retention or follower.replication.throttled.rate")
+	"raise follower.replication.throttled.rate or the topic's retention, which is its local retention if it is tiered")
 
 // connectionError is a failure of the connection, as opposed to an error code for the partition.
 type connectionError struct{ error }
@@ -58,7 +58,7 @@ func (c *copier) fetch(ctx context.Context, offset int64) (*kmsg.FetchResponseTo
 	r := &resp.Topics[0].Partitions[0]
 	err = kerr.ErrorForCode(r.ErrorCode)
 	if errors.Is(err, kerr.OffsetOutOfRange) || errors.Is(err, kerr.OffsetMovedToTieredStorage) {
-		return nil, fmt.Errorf("copying offset %d: %w: %w", offset, errOvertaken, err)
+		return nil, fmt.Errorf("copying offset %d: %w: %w", offset, err, errOvertaken)
 	}
 	return r, err
 }

@@ -52,7 +52,8 @@ func (r *run) awaitErased() {
 		r.journal.printf("the search of the disks goes on: %v", err)
 		if time.Since(began) >= erasureTime {
 			maps.DeleteFunc(erased, func(_ string, e erasedRecord) bool { return e.mayStay })
-			r.journal.excuses(leftToRetention, r.check(search()))
+			isRestErased := r.check(search())
+			r.journal.excuses(leftToRetention, isRestErased)
 			return
 		}
 		if !r.sleep(searchPause) {

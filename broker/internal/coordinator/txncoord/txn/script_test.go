@@ -165,7 +165,8 @@ func (p *player) play(words []string) {
 		r.OnlyAbort = int64(a.number(p.t, "only-abort", 0))
 		p.show(p.x.Init(p.now, who, r))
 	case "add":
-		p.show(p.x.Add(p.now, who, a.producer(p.t, "as"), partitionsOf(p.t, plain[1:]), int16(a.number(p.t, "tv", 0)), false))
+		p.show(p.x.Add(p.now, who, a.producer(p.t, "as"), partitionsOf(p.t, plain[1:]), int16(a.number(p.t, "tv", 0)),
+			a.number(p.t, "confirm", 0) == 1))
 	case "admit":
 		for _, at := range partitionsOf(p.t, plain) {
 			p.say("%s/%d %s", at.Topic, at.Number, nameOf(p.x.Admit(a.producer(p.t, "as"), at)))
