@@ -171,7 +171,7 @@ func extend(ctx context.Context, s source, t target, p *seed.Plan) error {
 	slice, _ := t.log.Fetch(log.FetchRequest{Offset: end - 1, Limit: log.ToLogEnd, MinOne: true})
 	last, _ := slice.Detach()
 	stored := p.Extents(end - 1)
-	// Retention or a trim may have left no batch that could differ. Of one that is only in the store, the epoch is known.
+	// Retention or a trim may have left no batch that could differ. One in the store is compared by its epoch.
 	endsInStore := end == t.log.LocalStart() && p.EpochAt(end-1) == logend.LastEpoch(t.log)
 	needsNoBatch := end > 0 && (end == t.log.StartOffset() || endsInStore)
 	if (len(last) == 0 && !needsNoBatch) || len(stored) == 0 {

@@ -167,7 +167,7 @@ func TestOnlyACopyThatKeepsBeingOvertakenWarns(t *testing.T) {
 		for warnings := range 2 {
 			s.send(10, 20, 30)
 			slow := s.nextFetch(0)
-			time.Sleep(6 * time.Second)
+			s.expectNothing(6 * time.Second)
 			slow.reply(part{topic: "a", err: kerr.OffsetOutOfRange})
 			h.wantLogged("no longer has the records", warnings)
 		}

@@ -97,7 +97,8 @@ func (r *run) searchDisks(erased map[string]erasedRecord) error {
 }
 
 // mayBeLeftToRetention reports whether the restart of a replica may have made the trim of a record look like retention,
-// which has a later deadline. That concerns all replicas, since they learn of trims from their leader. h.mu must be held.
+// which has a later deadline. That concerns all replicas, since they learn of trims from their leader.
+// h.mu must be held.
 func (r *run) mayBeLeftToRetention(h *history, e *entry) bool {
 	return r.incidents.find(func(i *incident) bool {
 		return i.syncedEnds != nil && slices.Contains(i.replicas, h.partition.String()) && i.lastedInto(e.sent)

@@ -6,11 +6,12 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 )
 
-// Add makes partitions part of the producer's transaction, and begins one if there is none: AddPartitionsToTxn, AddOffsetsToTxn, and what a
-// producer of transaction version 2 sends without asking first. Version is the client's transaction version. Answered when it is durable.
+// Add makes partitions part of the producer's transaction, and begins one if there is none: AddPartitionsToTxn,
+// AddOffsetsToTxn, and what a producer of transaction version 2 sends without asking first. Version is the client's
+// transaction version. It is answered when it is durable.
 //
-// A repetition is answered at once. The exception is below version 2, if confirm says that the coordinator may have been
-// replaced without knowing it. The next transaction then looks like a repetition, so the state is stored again.
+// A repetition is answered at once. The exception is below version 2, if confirm says that the coordinator may have
+// been replaced without knowing it. The next transaction then looks like a repetition, so the state is stored again.
 func (t *Txn) Add(at Instant, w Waiter, p Producer, partitions []Partition, version int16, confirm bool) Effects {
 	return t.attempt(at, w, func(s *step) *kerr.Error {
 		if err := t.mayChange(p); err != nil {
