@@ -247,6 +247,33 @@ func (f *FS) List(dir string) ([]fs.DirEntry, error) {
 	return list, nil
 }
 
+// Size adds up the files below a directory, and separately those that are or lie in an entry whose name matches.
+// A directory that does not exist has none.
+func (f *FS) Size(dir string, matches func(name string) bool) (all, matching int64) {
+	f.mu.Lock()
+	defer f.mu.Unlock()
+	n, err := f.lookup(dir)
+	if err != nil || !n.isDir {
+		return 0, 0
+	}
+	return n.size(matches)
+}
+
+func (n *inode) size(matches func(name string) bool) (all, matching int64) {
+	if !n.isDir {
+		return n.now.size, 0
+	}
+	for name, child := range n.entries {
+		size, part := child.size(matches)
+		if matches(name) {
+			part = size
+		}
+		all += size
+		matching += part
+	}
+	return all, matching
+}
+
 func (f *FS) Stat(name string) (fs.FileInfo, error) {
 	f.mu.Lock()
 	defer f.mu.Unlock()

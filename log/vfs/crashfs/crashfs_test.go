@@ -326,3 +326,17 @@ func BenchmarkCrashClone(b *testing.B) {
 		f.CrashClone(rng, Random())
 	}
 }
+
+func TestSizeCountsAMatchingDirectoryOnce(t *testing.T) {
+	f := New()
+	must(t, f.MkdirAll("/d/sub.old"))
+	put(t, f, "/outside", "1", false)
+	put(t, f, "/d/a", "12", false)
+	put(t, f, "/d/b.old", "1234", false)
+	put(t, f, "/d/sub.old/c", "12345678", false)
+	put(t, f, "/d/sub.old/d.old", "1234567812345678", false)
+	isOld := func(name string) bool { return strings.HasSuffix(name, ".old") }
+	if all, old := f.Size("/d", isOld); all != 30 || old != 28 {
+		t.Errorf("got %d bytes, of which %d are old, want 30 and 28", all, old)
+	}
+}
