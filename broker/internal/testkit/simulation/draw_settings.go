@@ -13,6 +13,7 @@ import (
 
 // The keys that the checks depend on.
 const (
+	backupRetention = "gregor.backup.retention.ms"
 	cleanupPolicy   = "cleanup.policy"
 	deliverTo       = topickey.DeliverTo
 	deliverAfter    = topickey.DeliverAfterMs
@@ -158,7 +159,7 @@ func brokerKeys() []drawnKey {
 		{"group.share.partition.max.record.locks", often, "100 4000", hasQueue},
 		{"group.share.record.lock.duration.ms", often, "15000", hasQueue},
 
-		{"gregor.backup.retention.ms", often, "0 60000", hasBackup},
+		{backupRetention, often, "0 60000", hasBackup},
 		{"gregor.remote.backup.interval.ms", often, "1000 30000", hasBackup},
 		{"gregor.remote.cache.bytes", often, "1048576", hasTiering},
 		{"remote.fetch.max.wait.ms", seldom, "100 2000", hasTiering},

@@ -77,9 +77,7 @@ func (w *world) startDrawn(d *draw) *run {
 	r.watchers.Go(r.watchWriters)
 	r.watchers.Go(r.watchTrims)
 	r.expect(byOutage) // the nodes have only just found each other
-	if !w.options.AnyWarning {
-		r.journal.watchWarnings(r.checkWarning)
-	}
+	r.watchWarnings()
 	r.filling.Store(d.isTight())
 	for _, t := range d.topics {
 		r.createDrawn(t)
@@ -174,12 +172,8 @@ func (r *run) disturb(losesWrites bool) {
 
 // allowLoss precedes a fault that may take records from a topic in this round, or from every topic for "".
 func (r *run) allowLoss(topic string) {
-	r.noteLoss(topic)
+	r.expectIn(topic, byLoss)
 	r.forgetResponses()
-}
-
-func (r *run) noteLoss(topic string) {
-	r.incidents.add(&incident{causes: byLoss, topic: topic, ended: time.Now()})
 }
 
 // forgetResponses holds no response to earlier ones, until the cluster is whole again.

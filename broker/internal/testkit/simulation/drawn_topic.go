@@ -102,7 +102,7 @@ func (r *run) createDrawn(d topicDraw) {
 // retire stops the clients of a topic that is about to be deleted.
 func (r *run) retire(t *drawnTopic) {
 	if r.awaitsElection(t.name) {
-		r.noteLoss(t.name) // the metadata will no longer tell whether it has had one
+		r.expectIn(t.name, byLoss) // the metadata will no longer tell whether it has had one
 	}
 	t.stopClients()
 	r.mu.Lock()

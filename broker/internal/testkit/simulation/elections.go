@@ -19,7 +19,7 @@ type earlyWarning struct{ topic, line string }
 
 // permitElection notes that a topic may have an unclean election in this round. That explains no loss yet.
 func (r *run) permitElection(topic string) {
-	r.incidents.add(&incident{causes: byPermission, topic: topic, ended: time.Now()})
+	r.expectIn(topic, byPermission)
 	r.forgetResponses()
 }
 
@@ -62,7 +62,7 @@ func (r *run) findElections() error {
 		if epoch > h.setbacksSoFar().uncleanEpoch && r.awaitsElection(h.topic) && r.disaster == 0 {
 			r.journal.printf("the metadata has an unclean election of %s in epoch %d", h.name, epoch)
 			h.noteElection(epoch)
-			r.noteLoss(h.topic)
+			r.expectIn(h.topic, byLoss)
 		}
 		h.mu.Lock()
 		h.setbacks.uncleanEpoch = epoch
@@ -85,7 +85,7 @@ func (r *run) judgeEarlyWarnings() {
 // is not confirmed may be the attempt of a controller that was replaced, and is only noted.
 func (r *run) checkElection(w warning, confirmed bool) error {
 	if r.incidents.presentIn(byPermission, w.topic()) {
-		r.noteLoss(w.topic())
+		r.expectIn(w.topic(), byLoss)
 	}
 	h := r.historyOf(w.partition())
 	if h == nil {

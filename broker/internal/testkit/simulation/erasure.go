@@ -2,7 +2,6 @@ package simulation
 
 import (
 	"bytes"
-	"cmp"
 	"encoding/binary"
 	"errors"
 	"fmt"
@@ -13,6 +12,10 @@ import (
 	"strings"
 	"time"
 
+	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"gregor/broker/internal/backup"
+	"gregor/broker/internal/testkit/kafkatest"
 	"gregor/log"
 	"gregor/log/batch"
 )
@@ -43,16 +46,26 @@ func (r *run) awaitErased() {
 		r.journal.printf("enlarge the disks to %d MiB", r.space.size.Add(15*r.space.size.Load())>>20)
 	}
 	erased := r.erasedRecords()
-	search := func() error { return cmp.Or(r.searchDisks(erased), r.searchStore(erased)) }
+	r.awaitGone(erased, r.searchDisks)
+	if r.draw.backup && len(erased) > 0 {
+		r.journal.printf("erase the past of the backup")
+		req := kafkatest.IncrementalAlterRequest(kmsg.ConfigResourceTypeBroker, "", kafkatest.Set(backupRetention, "0"))
+		administer(r, "setting "+backupRetention, req, alterCode)
+	}
+	r.awaitGone(erased, r.searchStore)
+}
+
+// awaitGone repeats a search for erasureTime. If some records may stay longer, it takes them out of erased.
+func (r *run) awaitGone(erased map[string]erasedRecord, search func(map[string]erasedRecord) error) {
 	for began := time.Now(); len(erased) > 0; {
-		err := search()
+		err := search(erased)
 		if err == nil {
 			return
 		}
-		r.journal.printf("the search of the disks goes on: %v", err)
+		r.journal.printf("the search goes on: %v", err)
 		if time.Since(began) >= erasureTime {
 			maps.DeleteFunc(erased, func(_ string, e erasedRecord) bool { return e.mayStay })
-			isRestErased := r.check(search())
+			isRestErased := r.check(search(erased))
 			r.journal.excuses(leftToRetention, isRestErased)
 			return
 		}
@@ -105,12 +118,9 @@ func (r *run) mayBeLeftToRetention(h *history, e *entry) bool {
 	}) != nil && h.mayExpire(e)
 }
 
-// searchStore requires that the store has no record of a deleted topic, and no segment that a trim has passed.
-// A backup keeps them for longer than a run lasts.
+// searchStore requires that the store has no record of a deleted topic, no segment that a trim has passed, and no
+// trimmed record in the backup.
 func (r *run) searchStore(erased map[string]erasedRecord) error {
-	if r.draw.backup {
-		return nil
-	}
 	isKept := func(name string) bool { return erased[name].topic == nil }
 	for _, key := range r.store.Keys() {
 		object, err := r.store.Get(r.ctx, key, 0, -1)
@@ -119,6 +129,13 @@ func (r *run) searchStore(erased map[string]erasedRecord) error {
 		}
 		content, _ := io.ReadAll(object) // the store has no fault any more
 		names := namesIn(content)
+		if strings.HasPrefix(key, backup.Prefix) {
+			// A pack does not say whether a record is the copy that was delivered to another topic.
+			names = slices.DeleteFunc(names, func(name string) bool {
+				return isKept(name) || erased[name].topic.settings[deliverTo] != ""
+			})
+			content = nil // it keeps no record for the sake of a marker
+		}
 		if len(names) > 0 && !slices.ContainsFunc(names, isKept) && !erased[names[0]].staysWithMarker(content) {
 			return fmt.Errorf("%w: the store has record %q in %s", ErrNotErased, names[0], key)
 		}

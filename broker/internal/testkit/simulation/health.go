@@ -10,6 +10,8 @@ import (
 	"strings"
 	"time"
 
+	"github.com/twmb/franz-go/pkg/kmsg"
+
 	"gregor/internal/problem"
 	"gregor/internal/problem/advice"
 	"gregor/internal/protocol"
@@ -18,6 +20,9 @@ import (
 
 // locksQuietTime is longer than the locks of any drawn queue.
 const locksQuietTime = 45 * time.Second
+
+// refusalTime is how long health reports a refused write.
+const refusalTime = 5 * time.Minute
 
 // nearlyFullPercent is a little below the level from which health reports disk_space.
 const nearlyFullPercent = 85
@@ -103,7 +108,15 @@ func excuseOfProblem(kind problem.Kind) excuse { return excuse("problem: " + kin
 
 // problemCauses says for each kind of problem when a cluster that is whole may still have it.
 func problemCauses() map[problem.Kind]func(*run, problem.Problem) bool {
-	judgesTheSetup := func(*run, problem.Problem) bool { return true }
+	hasPartition := func(matches func(r *run, topic string, replicas int) bool) func(*run, problem.Problem) bool {
+		return func(r *run, _ problem.Problem) bool {
+			return slices.ContainsFunc(r.layout.Topics, func(t kmsg.MetadataResponseTopic) bool {
+				return slices.ContainsFunc(t.Partitions, func(p kmsg.MetadataResponseTopicPartition) bool {
+					return len(r.nodes) > 1 && matches(r, *t.Topic, len(p.Replicas))
+				})
+			})
+		}
+	}
 	nodeHasHad := func(causes cause) func(*run, problem.Problem) bool {
 		return func(r *run, p problem.Problem) bool { return r.incidents.ever(causes, "node"+p.Subject.Name) }
 	}
@@ -111,8 +124,11 @@ func problemCauses() map[problem.Kind]func(*run, problem.Problem) bool {
 		return nodeHasHad(byDamage)(r, p) || r.topicsWithSetbacksOn(p.Subject) != nil
 	}
 	return map[problem.Kind]func(*run, problem.Problem) bool{
-		problem.FewReplicas: judgesTheSetup, problem.NoSpareReplica: judgesTheSetup,
-		problem.DependsOnNode: judgesTheSetup, problem.DependsOnRack: judgesTheSetup,
+		problem.FewReplicas:    hasPartition(func(r *run, _ string, replicas int) bool { return replicas < r.replicas() }),
+		problem.NoSpareReplica: hasPartition(func(r *run, topic string, _ int) bool { return r.draw.sparesNoReplica(topic) }),
+		problem.DependsOnNode:  hasPartition(func(_ *run, _ string, replicas int) bool { return replicas == 1 }),
+		problem.DependsOnRack:  func(r *run, _ problem.Problem) bool { return r.draw.racks != "" },
+
 		problem.DiskSpace: (*run).isNearlyFull, problem.JobStalled: (*run).mayLackRoom,
 		problem.CompactionStalled: (*run).mayLackRoom, problem.RetentionStalled: (*run).mayLackRoom,
 		problem.RepairedSegment: nodeHasHad(byDamage), problem.MovedReplicasKept: nodeHasHad(byCrash),
@@ -120,7 +136,7 @@ func problemCauses() map[problem.Kind]func(*run, problem.Problem) bool {
 		problem.UnreadDeleted: (*run).mayLoseUnread, problem.UnreadExpiring: (*run).mayLoseUnread,
 		// Health reports this for ten minutes. It began with a warning, which has needed an outage as its cause.
 		problem.QueueLocksExpire: (*run).haveLocksStoppedExpiring,
-		problem.FutureTimestamp:  func(r *run, _ problem.Problem) bool { return r.incidents.ever(byClock, "") },
+		problem.FutureTimestamp:  (*run).mayHaveFutureRecords,
 		problem.RecordsLost: func(r *run, p problem.Problem) bool {
 			isRecovered := r.draw.disaster == lostMajority && r.incidents.ever(byDisaster, "") // which concerns every topic
 			return isRecovered || slices.ContainsFunc(r.live, func(t *drawnTopic) bool {
@@ -132,12 +148,11 @@ func problemCauses() map[problem.Kind]func(*run, problem.Problem) bool {
 			isTiered := func(t *drawnTopic) bool { return t.allowed.tiered }
 			return slices.ContainsFunc(r.topicsWithSetbacksOn(p.Subject), isTiered)
 		},
-		// Health reports these two for five minutes. The warnings and the writers judge each refusal.
-		problem.ClientsRefused: func(r *run, _ problem.Problem) bool {
-			_, hasRefused := r.refusals.Load("commit_too_large")
-			return hasRefused && r.hasTinySegments()
+		// The warnings and the writers judge each refusal.
+		problem.ClientsRefused: func(r *run, _ problem.Problem) bool { return r.hasTinySegments() },
+		problem.WritesRefused: func(r *run, p problem.Problem) bool {
+			return r.incidents.since(time.Now().Add(-refusalTime), bySmallerSegments, p.Subject.Name)
 		},
-		problem.WritesRefused: func(r *run, p problem.Problem) bool { return r.hasLoweredSegments(p.Subject.Name) },
 		// The group of the readers commits made-up offsets, at a pace of its own.
 		problem.GroupSlow:        func(_ *run, p problem.Problem) bool { return p.Subject == problem.Group(readertest.Group) },
 		problem.GroupRebalancing: func(r *run, _ problem.Problem) bool { return !r.isCalm() },
@@ -191,14 +206,24 @@ func (r *run) lacksRoomForCopy(n *node) bool {
 	return !fits(largest, largest, r.space.size.Load()-fullest)
 }
 
-// mayLoseUnread reports whether the topic of a group can delete records.
+// mayHaveFutureRecords reports whether a wrong clock has shown a time that is still to come.
+func (r *run) mayHaveFutureRecords(problem.Problem) bool {
+	for _, ms := range r.wrongTimes.Range {
+		if ms.(int64) > time.Now().UnixMilli() {
+			return true
+		}
+	}
+	return false
+}
+
+// mayLoseUnread reports whether the topic of a group can delete records. Only an operator ends a report of that.
 func (r *run) mayLoseUnread(p problem.Problem) bool {
 	c, isDrawn := r.consumersByID.Load(p.Subject.Name)
 	if !isDrawn {
 		return true // the topics of the readers and of the application have a short retention
 	}
 	return c.(*consumer).topic.allowed.deletes("", time.Now().Add(-time.Hour), math.MaxInt32) ||
-		r.wasTrimmed(c.(*consumer).topic.name)
+		r.incidents.since(time.Time{}, byTrim, c.(*consumer).topic.name)
 }
 
 // haveLocksStoppedExpiring reports whether a problem has had the same count of expired locks for longer than any lock.

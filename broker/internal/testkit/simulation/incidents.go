@@ -19,7 +19,7 @@ import (
 )
 
 // cause is a set of things that the simulation has done to a cluster.
-type cause uint16
+type cause uint32
 
 const (
 	// byDraw is always present: the settings, workloads and actions that a seed has chosen.
@@ -46,6 +46,9 @@ const (
 	byLoss
 	// byDisaster is a restore or the recovery of a quorum, which concerns every partition.
 	byDisaster
+	// byTrim and bySmallerSegments are requests of the operator for a topic.
+	byTrim
+	bySmallerSegments
 
 	// localCauses explain nothing on other nodes.
 	localCauses = byCrash | byPowerCut | byStall | byDiskError | byFullDisk | byDamage
@@ -55,7 +58,7 @@ const (
 type incident struct {
 	causes cause
 	node   string // empty if it concerns all
-	topic  string // of a permission or a loss; empty if it concerns all
+	topic  string // of a permission, a loss or a request; empty if it concerns all
 	// replicas has the names of the directories that the node had.
 	replicas []string
 	// syncedEnds has, for the end of a process, the offset up to which each replica of a drawn topic was synced.
@@ -150,15 +153,23 @@ func (l *incidents) present(node string) (causes cause) {
 }
 
 // expect notes something that concerns all nodes, until the cluster is whole again.
-func (r *run) expect(causes cause) {
-	r.incidents.add(&incident{causes: causes, ended: time.Now()})
-}
+func (r *run) expect(causes cause) { r.expectIn("", causes) }
 
 // presentIn reports whether one of some causes has an effect on a topic now, or on any topic for "".
 func (l *incidents) presentIn(causes cause, topic string) bool {
+	return l.since(time.Now(), causes, topic)
+}
+
+// since is presentIn for the time from t until now.
+func (l *incidents) since(t time.Time, causes cause, topic string) bool {
 	return l.find(func(i *incident) bool {
-		return i.causes&causes != 0 && i.isPresent() && i.concernsTopic(topic)
+		return i.causes&causes != 0 && (i.isOpen() || t.Before(i.healed)) && i.concernsTopic(topic)
 	}) != nil
+}
+
+// expectIn is expect for something that concerns one topic, or every topic for "".
+func (r *run) expectIn(topic string, causes cause) {
+	r.incidents.add(&incident{causes: causes, topic: topic, ended: time.Now()})
 }
 
 // expectOn is expect for a node that a fault hits besides its victim.

@@ -109,7 +109,7 @@ func (r *run) trim(histories []*history) {
 	for _, h := range histories {
 		offset := h.requestTrim(percent)
 		r.noteFailingStore(h)
-		r.trimmed.Store(h.topic, true)
+		r.expectIn(h.topic, byTrim)
 		requested := time.Now()
 		r.journal.printf("trim %s to offset %d", h.name, offset)
 		req := kafkatest.DeleteRecordsRequest(h.topic, h.index, offset)
@@ -120,11 +120,6 @@ func (r *run) trim(histories []*history) {
 			h.confirmTrim(offset, requested)
 		}
 	}
-}
-
-func (r *run) wasTrimmed(topic string) bool {
-	_, was := r.trimmed.Load(topic)
-	return was
 }
 
 // someKey returns one of the keys that have an effect. Those that are drawn more often are also changed more often.
@@ -163,7 +158,7 @@ func (r *run) set(t *drawnTopic, key, value string) {
 	largest := t.allowed.largestValues()
 	t.allowed.note(key, value)
 	if t.allowed.largestValues() < largest {
-		r.loweredSegments.Store(t.name, true)
+		r.expectIn(t.name, bySmallerSegments)
 	}
 	r.journal.printf("set %s=%s on %s", key, value, t.name)
 	if r.disturbed {

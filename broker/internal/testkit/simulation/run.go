@@ -171,16 +171,13 @@ type run struct {
 	startedAt sync.Map
 	// machines has a copy of each node with the disk of its last process, by its name.
 	machines sync.Map
-	trimmed  sync.Map    // has the names of the topics that the operator has ever trimmed
 	filling  atomic.Bool // the writers fill the disks
 	checking atomic.Bool // the slow consumers must not pause
 	// consumersByID has each *consumer by its client id.
 	consumersByID sync.Map
 	// setAsideAt has when each node has last set records aside, and when each replica was set aside as a whole.
-	setAsideAt      sync.Map
-	loweredSegments sync.Map // has the names of the topics whose segment.bytes the operator has lowered
-	refusals        sync.Map // has the reasons for which a broker has kept refusing a client
-	lossReports     sync.Map // has the reports of lost records that have been judged
+	setAsideAt  sync.Map
+	lossReports sync.Map // has the reports of lost records that have been judged
 	// haltedAt has when a full disk has last made a node ask for a restart, by its name.
 	haltedAt sync.Map
 	// earlyWarnings has each earlyWarning of this round as a key.

@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"gregor/log/vfs"
+	"gregor/log/vfs/crashfs"
 	"gregor/log/vfs/faultfs"
 )
 
@@ -80,22 +81,8 @@ func isPassing(name string) bool {
 }
 
 // sizeBelow adds up the files below a directory. A file that has been removed counts no longer, even if it is open.
-func sizeBelow(files vfs.FS, dir string) (used, passing int64) {
-	entries, _ := files.List(dir) // a directory that has just been removed has no files
-	for _, e := range entries {
-		var size, passingPart int64
-		if e.IsDir() {
-			size, passingPart = sizeBelow(files, filepath.Join(dir, e.Name()))
-		} else if info, err := e.Info(); err == nil {
-			size = info.Size()
-		}
-		if isPassing(e.Name()) {
-			passingPart = size
-		}
-		used += size
-		passing += passingPart
-	}
-	return used, passing
+func sizeBelow(files *crashfs.FS, dir string) (used, passing int64) {
+	return files.Size(dir, isPassing)
 }
 
 // logDirOf returns the index of the log directory that has a file, or 0.

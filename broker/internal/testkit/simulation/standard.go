@@ -77,6 +77,9 @@ func (r *run) survive(name string) {
 	}
 	r.draw = standardDraw(r.random, r.options, len(r.nodes))
 	r.draw.topics = nil
+	r.expect(byOutage) // of the step before this round
+	r.watchWarnings()
+	defer r.journal.watchWarnings(nil)
 	r.play(roundOf(r.random, name, false))
 }
 

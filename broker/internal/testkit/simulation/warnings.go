@@ -20,7 +20,14 @@ import (
 // ErrUnexplainedWarning is the violation of a broker that logs a warning or an error which no fault explains.
 var ErrUnexplainedWarning = errors.New("a warning without a cause")
 
-// warning has the fields of a line of the log. Its kind is the beginning of its message.
+// These kinds of warning have several rules.
+const (
+	leavesTheISR      = "replica is damaged and leaves the ISR"
+	copiedAgain       = "replica is set aside and copied from its leader again"
+	newerThanMetadata = "log may be newer than the metadata and is set aside"
+)
+
+// warning has the fields of a line of the log. Its kind is the first clause of its message, or the first few.
 type warning map[string]string
 
 func parseWarning(line string) warning {
@@ -45,14 +52,16 @@ func parseWarning(line string) warning {
 func (w warning) is(kinds ...string) bool {
 	return slices.ContainsFunc(kinds, func(kind string) bool {
 		message := w["msg"]
-		for {
-			before, after, hasNumber := strings.Cut(kind, " N ")
-			rest, matches := strings.CutPrefix(message, before)
-			if !matches || !hasNumber {
-				return matches
+		for i, part := range strings.Split(kind, "N") {
+			if i > 0 {
+				message = strings.TrimLeft(message, "N0123456789") // the N may also be a letter, as in DNS
 			}
-			message, kind = strings.TrimLeft(rest, " 0123456789"), after
+			var matches bool
+			if message, matches = strings.CutPrefix(message, part); !matches {
+				return false
+			}
 		}
+		return message == "" || strings.ContainsAny(message[:1], ",;:") || strings.HasPrefix(message, " (")
 	})
 }
 
@@ -117,11 +126,18 @@ func (r *run) mayHaveUnreadDamage(node string) bool {
 	}) == nil
 }
 
+func (r *run) watchWarnings() {
+	if !r.options.AnyWarning {
+		r.journal.watchWarnings(r.checkWarning)
+	}
+}
+
 // checkWarning is called with each warning and error that a broker logs.
 func (r *run) checkWarning(line string) {
 	w := parseWarning(line)
 	r.actOn(w)
-	if w.is("unclean leader election") && !r.check(r.checkElection(w, w.is("unclean leader election;"))) {
+	isElection := w.is("unclean leader election")
+	if (isElection || w.is("unclean leader election may have been stored")) && !r.check(r.checkElection(w, isElection)) {
 		return
 	}
 	if w.is("logs cannot be compacted") && w.failsWith(diskroom.ErrShortage) && !r.check(r.checkWaitForRoom(w)) {
@@ -139,20 +155,21 @@ func (r *run) checkWarning(line string) {
 // actOn remembers a warning, or has the operator do what it asks for.
 func (r *run) actOn(w warning) {
 	switch {
-	case w.is("replica is set aside", "log may be newer than the metadata and is set aside"):
+	case w.is("replica is set aside after a recovery", copiedAgain, newerThanMetadata):
 		r.setAsideAt.Store(w.replica(), time.Now())
 		r.setAsideAt.Store(w["on"], time.Now())
 	case w.is("part of a log is set aside", "cannot copy records, so their whole log is set aside",
 		"directory of an earlier topic of the same name is set aside", "copy of a partition is set aside",
-		"directory has the name of a deleted topic", "removing a segment from the log", "segments below a log start"):
+		"directory has the name of a deleted topic but no topic id", "removing a segment from the log",
+		"segments below a log start that has no checksum are renamed"):
 		r.setAsideAt.Store(w["on"], time.Now())
 	case w.is("this node serves nothing") && w.failsWith(syscall.ENOSPC):
 		r.haltedAt.Store(w["on"], time.Now())
-	case w.is(refusedClient):
-		r.refusals.Store(w["reason"], true)
 	case w.is("partition is offline: its log cannot be opened") && w.failsWith(syscall.ENOSPC):
 		r.recoveryLacksRoom.Store(true)
-	case w.is("segment is damaged, and it cannot be repaired in place", "replica is damaged, but"):
+	case w.is("segment is damaged, and it cannot be repaired in place",
+		"segment is damaged, and it cannot be repaired in place from broker N",
+		"replica is damaged, but the other in-sync replicas are too few to do without it"):
 		if r.draw.sparesNoReplica(w.topic()) {
 			go r.lowerMinISR(w.topic())
 		}
@@ -165,7 +182,7 @@ func (r *run) isSymptom(w warning, afterLoss bool) bool {
 	if afterLoss {
 		here |= byLoss
 	}
-	if w.is("segment is damaged", "replica is damaged", "topic id is damaged") {
+	if w.is("segment is damaged", "replica is damaged", leavesTheISR) {
 		return false // whatever its error is, only damage explains it
 	}
 	for _, s := range r.symptoms {
@@ -186,9 +203,9 @@ func (r *run) isExcused(w warning) bool {
 		return true // any of its files may be wrong in any way, and each has warnings of its own
 	}
 	switch {
-	case w.is(refusedClient, "write refused"):
+	case w.is("client keeps being refused", "write refused"):
 		return r.mayRefuse(w)
-	case w.is("replica is damaged", "replica is set aside and copied") && w.failsWith(log.ErrStartDisputed):
+	case w.is("replica is damaged", leavesTheISR, copiedAgain) && w.failsWith(log.ErrStartDisputed):
 		return excuses(unrecordedDeletion, r.mayLackLogStart(node, w.partition()))
 	case w.is("directory is left alone: its log was set aside", "a compressed, copied or renamed segment is ignored"):
 		_, hasSetAside := r.setAsideAt.Load(node) // which has needed a cause
@@ -196,10 +213,10 @@ func (r *run) isExcused(w warning) bool {
 	case w.is("the commit log has the newest records of a partition that is not in the directory"):
 		// A start saves them unless a new log of that name has voided them.
 		return excuses(unreplayedRecords, r.isFirstStartWithout(w))
-	case w.is("log may be newer than the metadata") && w["reason"] == setaside.Moved:
+	case w.is(newerThanMetadata) && w["reason"] == setaside.Moved:
 		// The crash has kept an election from the ledger, so the node cannot tell the move from restored metadata.
 		return excuses(movedAfterCrash, causes&byCrash != 0)
-	case w.is("the store has records that this log lost"):
+	case w.is("the store has records that this log lost with its directory or in an unclean election"):
 		// The leader says that again in each epoch.
 		h := r.historyOf(w.partition())
 		first, err := strconv.ParseInt(w["first_offset"], 10, 64)
@@ -209,7 +226,7 @@ func (r *run) isExcused(w warning) bool {
 		timestamp, err := strconv.ParseInt(w["timestamp"], 10, 64)
 		return excuses(datedByWrongClock, err == nil && timestamp <= r.latestWrongTime(node))
 	case w.is("waiting records were deleted"):
-		return excuses(trimmedWaiting, r.wasTrimmed(w["topic"])) ||
+		return excuses(trimmedWaiting, r.incidents.presentIn(byTrim, w["topic"])) ||
 			excuses(earlyDeletion, r.watermarks.mayDelete(w.partition(), time.Now()))
 	case w.is("the disk is above " + deletePercent):
 		return excuses(earlyDeletion, r.watermarks.mayDelete(node, time.Now()))
@@ -235,9 +252,7 @@ func (r *run) isExcused(w warning) bool {
 // tinySegmentBytes is the drawn offsets.topic.segment.bytes that the writes of a group can exceed.
 const tinySegmentBytes = "1024"
 
-// refusedClient is the kind of warning whose field "reason" says why a client is refused.
-const refusedClient = "client keeps being refused"
-
+// mayRefuse judges a warning whose field "reason" says why a client is refused.
 func (r *run) mayRefuse(w warning) bool {
 	excuses := r.journal.excuses
 	switch w["reason"] {
@@ -245,7 +260,7 @@ func (r *run) mayRefuse(w warning) bool {
 		// The application checks again and again that its user is denied these two topics.
 		return w["request"] == "Metadata request" && (w["topic"] == "app.forbidden" || w["topic"] == "dlq.app.jobs")
 	case "larger_than_segment":
-		return excuses(loweredSegments, r.hasLoweredSegments(w["topic"]))
+		return excuses(loweredSegments, r.incidents.presentIn(bySmallerSegments, w["topic"]))
 	case "commit_too_large":
 		return excuses(tinyOffsetSegments, r.hasTinySegments())
 	case "offset_out_of_range":
@@ -259,12 +274,6 @@ func (r *run) mayRefuse(w warning) bool {
 
 func (r *run) hasTinySegments() bool {
 	return r.draw.settings["offsets.topic.segment.bytes"] == tinySegmentBytes
-}
-
-// hasLoweredSegments reports whether the operator has ever lowered segment.bytes of a topic with that name.
-func (r *run) hasLoweredSegments(topic string) bool {
-	_, has := r.loweredSegments.Load(topic)
-	return has
 }
 
 // hasStartedSince reports whether a node has completed a start that began after a time.

@@ -39,8 +39,9 @@ func TestAWarningNeedsItsCauseOnItsNode(t *testing.T) {
 	const (
 		torn      = `level=WARN msg="cutting a torn tail off the log; that is normal" on=node1`
 		moved     = `msg="log may be newer than the metadata and is set aside" on=node1 reason="` + setaside.Moved + `"`
-		truncates = `msg="truncating committed records" on=node1 partition=`
+		truncates = `msg="truncating committed records that the leader lacks" on=node1 partition=`
 		snapshot  = `msg="producer snapshot is not usable, the batches are read instead" on=node1`
+		waiting   = `msg="waiting records were deleted, and are not delivered" on=node1 topic=a partition=0`
 		scrubbed  = `msg="objects in the remote store cannot be checked" on=node1 error=`
 	)
 	lacks := `msg="replica is damaged and leaves the ISR" on=node1 partition=b-0 error=` +
@@ -71,6 +72,11 @@ func TestAWarningNeedsItsCauseOnItsNode(t *testing.T) {
 		{"a later start", `msg="a file is wrong" on=node1`, []incident{damage, restart, crash}, false},
 		{"a kind with a number", `msg="broker 12 has a slow disk" on=node1`, []incident{{causes: byStall}}, true},
 		{"a word of a kind", `msg="the backup is on fire" on=node1`, []incident{{causes: byStore | byLoss}}, false},
+		{"a part of a clause", `msg="broker is down for good" on=node1`, []incident{{causes: byOutage}}, false},
+		{"a whole clause", `msg="broker is down, for good" on=node1`, []incident{{causes: byOutage}}, true},
+		{"a trim of its topic", waiting, []incident{{causes: byTrim, topic: "a"}}, true},
+		{"a trim of another topic", waiting, []incident{{causes: byTrim, topic: "b"}}, false},
+		{"a trim in an earlier round", waiting, []incident{{causes: byTrim, topic: "a", healed: healed.healed}}, false},
 		{"a loss in its topic", truncates + "a-0", []incident{{causes: byLoss, topic: "a"}}, true},
 		{"a loss in another topic", truncates + "__consumer_offsets-0", []incident{{causes: byLoss, topic: "a"}}, false},
 		{"a moved replica after a crash", moved, []incident{crash}, true},
@@ -208,7 +214,7 @@ func TestAnUncleanElectionNeedsACause(t *testing.T) {
 
 func TestAWarningOfALossNeedsAnElectionByTheEndOfItsRound(t *testing.T) {
 	const (
-		truncates = `msg="truncating committed records" on=node1 partition=a-0`
+		truncates = `msg="truncating committed records that the leader lacks" on=node1 partition=a-0`
 		elects    = `msg="unclean leader election may have been stored" on=node2 partition=0 topic=`
 	)
 	for elected, want := range map[string]error{"a": nil, "b": ErrUnexplainedWarning, "": ErrUnexplainedWarning} {
@@ -224,7 +230,8 @@ func TestAWarningOfALossNeedsAnElectionByTheEndOfItsRound(t *testing.T) {
 }
 
 func TestALostSegmentIsMentionedOnlyUntilTheLogStartPassesIt(t *testing.T) {
-	const line = `msg="the store has records that this log lost with its directory" on=node1 topic=a `
+	const line = `msg="the store has records that this log lost with its directory or in an unclean election" ` +
+		`on=node1 topic=a `
 	loss := reading{risks: ofUncleanElection, end: 100}
 	for _, c := range []struct {
 		name, fields string
