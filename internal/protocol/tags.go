@@ -13,6 +13,7 @@ const (
 	// ReplacedTag has the ids, four bytes each, of the brokers that cannot store records and no longer lead.
 	ReplacedTag = 0x6774
 	// ReachTag has, for each registered broker, its id in four bytes and one byte that is 1 if it is silent.
+	// In the broker's own entry, that byte is 2 if no controller has reached it since its start.
 	ReachTag = 0x6775
 	// PaceTag has one byte that is 1 if the broker asks the others to time their disks, and then as int64s the
 	// nanoseconds that its own probe takes and the bytes that it writes in a second.

@@ -24,6 +24,9 @@ type peer struct {
 // misses reports whether the peer says that it cannot reach a broker.
 func (p peer) misses(id int32) bool { return p.reach != nil && slices.Contains(p.reach.Silent, id) }
 
+// isInformed reports whether the peer says which brokers are registered, and has that from a controller.
+func (p peer) isInformed() bool { return p.reach != nil && !p.reach.Uninformed }
+
 func (v view) peer(id int32) peer {
 	if i := slices.IndexFunc(v.peers, func(p peer) bool { return p.id == id }); i >= 0 {
 		return v.peers[i]
@@ -42,15 +45,15 @@ func (v view) silent() (ids []int32) {
 
 // unregistered reports whether the controller, or else every broker that reports, no longer counts this broker.
 func (v view) unregistered() bool {
-	if r := v.peer(v.controller).reach; r != nil {
-		return !slices.Contains(r.Registered, v.self)
+	if controller := v.peer(v.controller); controller.isInformed() {
+		return !slices.Contains(controller.reach.Registered, v.self)
 	}
 	reported := false
 	for _, p := range v.peers {
 		if p.reach != nil && slices.Contains(p.reach.Registered, v.self) {
 			return false
 		}
-		reported = reported || p.reach != nil
+		reported = reported || p.isInformed()
 	}
 	return reported
 }
@@ -114,9 +117,12 @@ func (v view) deposes(own Cause) bool {
 // the successor, so the role does not move back and forth. Several brokers may try, and the tree lets one succeed.
 func (v view) succeedsController() bool {
 	controller := v.peer(v.controller)
+	isMissed := controller.silent || controller.down
 	var cut, shutOut int // the brokers without contact to the controller, and those of them that this one reaches
 	for _, p := range v.peers {
-		if !p.misses(v.controller) && !controller.misses(p.id) {
+		// A broker that has just started learns of the others only from the controller, so it cannot miss that one.
+		awaitsController := isMissed && p.reach != nil && p.reach.Uninformed
+		if !p.misses(v.controller) && !controller.misses(p.id) && !awaitsController {
 			continue
 		}
 		cut++
@@ -124,7 +130,7 @@ func (v view) succeedsController() bool {
 			shutOut++
 		}
 	}
-	if controller.silent || controller.down {
+	if isMissed {
 		return 1+shutOut > (len(v.peers)+1)/2
 	}
 	return controller.reach != nil && shutOut > 0 && len(v.silent()) < cut

@@ -193,3 +193,25 @@ func TestVoterThatWasAwayMayHaveReturnedBehindTheCut(t *testing.T) {
 		}
 	}
 }
+
+// Broker 2 has restarted, and the controller cannot reach it. It therefore knows neither of the others.
+func TestBrokerThatNoControllerHasReachedIsOnTheSideOfTheOthers(t *testing.T) {
+	restarted := peer{id: 2, reach: &liveness.Reach{Registered: []int32{2}, Uninformed: true}}
+	for name, tc := range map[string]struct {
+		controller peer
+		deposes    bool
+	}{
+		"a silent controller":         {peer{id: 1, silent: true}, true},
+		"a controller that is gone":   {peer{id: 1, down: true}, true},
+		"a controller that is busy":   {peer{id: 1, reach: &liveness.Reach{Registered: []int32{1, 2, 3}}}, false},
+		"a controller that restarted": {peer{id: 1, reach: &liveness.Reach{Registered: []int32{1}, Uninformed: true}}, false},
+	} {
+		v := view{self: 3, controller: 1, peers: []peer{tc.controller, restarted}}
+		if v.unregistered() {
+			t.Errorf("with %s, broker 3 takes its session for ended", name)
+		}
+		if got := v.deposes(Connected); got != tc.deposes {
+			t.Errorf("broker 3 replaces %s: %t, want %t", name, got, tc.deposes)
+		}
+	}
+}

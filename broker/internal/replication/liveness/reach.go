@@ -12,6 +12,8 @@ import (
 
 const (
 	reachEntrySize = 5
+	// The last byte of an entry is 0 or one of these. A broker calls only itself uninformed.
+	entrySilent, entryUninformed = 1, 2
 	// steadyReports is how many heartbeats in a row must report a loss of contact before it counts. A broker that was
 	// merely slow has been heard again by then.
 	steadyReports = 5
@@ -23,6 +25,8 @@ type Reach struct {
 	// controller that is Down counts as silent: behind a firewall that rejects connections, it keeps its session and
 	// does not know that it should give way.
 	Registered, Silent []int32
+	// Uninformed says that no controller has reached it since its start. It then knows no other broker.
+	Uninformed bool
 }
 
 // tellReach adds this broker's Reach to the response for another gregor.
@@ -33,7 +37,10 @@ func (m *Monitor) tellReach(resp *kmsg.ApiVersionsResponse) {
 		value = append(binary.BigEndian.AppendUint32(value, uint32(id)), 0)
 		// Not State: two brokers would keep each other silent with their reports.
 		if w := m.current(id); w != nil && (w.state() == Silent || w.state() == Down && id == live.Controller) {
-			value[len(value)-1] = 1
+			value[len(value)-1] = entrySilent
+		}
+		if id == live.Self && m.conf.IsInformed != nil && !m.conf.IsInformed() {
+			value[len(value)-1] = entryUninformed
 		}
 	}
 	resp.UnknownTags.Set(protocol.ReachTag, value)
@@ -48,9 +55,10 @@ func reachIn(resp *kmsg.ApiVersionsResponse) (r *Reach) {
 		r = new(Reach)
 		for entry := range slices.Chunk(value, reachEntrySize) {
 			id := int32(binary.BigEndian.Uint32(entry))
-			if r.Registered = append(r.Registered, id); entry[4] == 1 {
+			if r.Registered = append(r.Registered, id); entry[4] == entrySilent {
 				r.Silent = append(r.Silent, id)
 			}
+			r.Uninformed = r.Uninformed || entry[4] == entryUninformed
 		}
 	})
 	return r

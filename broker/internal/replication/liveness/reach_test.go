@@ -82,3 +82,14 @@ func TestEndOfReportWithRegistrationIsAChange(t *testing.T) {
 		f.after(timeout/2, Healthy, 2)
 	})
 }
+
+func TestBrokerSaysThatNoControllerHasReachedIt(t *testing.T) {
+	for _, informed := range []bool{false, true} {
+		f := &fixture{t: t}
+		f.register(1)
+		f.Monitor = New(Config{Cluster: &f.cache, Timeout: timeout, IsInformed: func() bool { return informed }})
+		if own := f.ownReach(); own.Uninformed == informed || own.Silent != nil {
+			t.Errorf("a broker that is informed: %t reports %+v", informed, own)
+		}
+	}
+}
