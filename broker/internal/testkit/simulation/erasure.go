@@ -33,31 +33,33 @@ var ErrNotErased = errors.New("a deleted record is still on a disk")
 // erasedRecord says where the name of a record must not be found.
 type erasedRecord struct {
 	topic   *drawnTopic
-	deleted bool  // with its topic, rather than by a trim
+	deleted bool  // with its topic, rather than by a trim or a tombstone
 	mayStay bool  // see mayBeLeftToRetention
 	trimEnd int64 // the highest offset of an acknowledged trim of its partition
 }
 
-// awaitErased searches every disk and the store for the records of deleted topics and for trimmed ones. It needs a
-// whole cluster.
+// awaitErased searches every disk and the store for the records that the deletion of a topic, a trim or a tombstone has
+// erased. It needs a whole cluster.
 func (r *run) awaitErased() {
 	if r.draw.isTight() {
 		// The manual gives no time for erasing without room. With this much, a copy of all records fits.
 		r.journal.printf("enlarge the disks to %d MiB", r.space.size.Add(15*r.space.size.Load())>>20)
 	}
 	erased := r.erasedRecords()
-	r.awaitGone(erased, r.searchDisks)
+	began := time.Now()
+	r.awaitGone(erased, began, r.searchDisks)
 	if r.draw.backup && len(erased) > 0 {
+		began = time.Now()
 		r.journal.printf("erase the past of the backup")
 		req := kafkatest.IncrementalAlterRequest(kmsg.ConfigResourceTypeBroker, "", kafkatest.Set(backupRetention, "0"))
 		administer(r, "setting "+backupRetention, req, alterCode)
 	}
-	r.awaitGone(erased, r.searchStore)
+	r.awaitGone(erased, began, r.searchStore)
 }
 
-// awaitGone repeats a search for erasureTime. If some records may stay longer, it takes them out of erased.
-func (r *run) awaitGone(erased map[string]erasedRecord, search func(map[string]erasedRecord) error) {
-	for began := time.Now(); len(erased) > 0; {
+// awaitGone repeats a search until erasureTime after began. If some records may stay longer, it takes them out of erased.
+func (r *run) awaitGone(erased map[string]erasedRecord, began time.Time, search func(map[string]erasedRecord) error) {
+	for len(erased) > 0 {
 		err := search(erased)
 		if err == nil {
 			return
@@ -80,11 +82,12 @@ func (r *run) erasedRecords() map[string]erasedRecord {
 	erased := map[string]erasedRecord{}
 	for _, t := range slices.Concat(r.live, r.deleted) {
 		deleted := !slices.Contains(r.live, t)
+		hasDeadline := !deleted && t.allowed.compacted && r.awaitPolicy(t.name).maxLagMs < never
 		for _, h := range t.histories() {
 			h.mu.Lock()
 			for _, e := range h.entries {
-				// A retry may have stored the record again above the trim.
-				if deleted || (e.trimmed && !e.repeatable) {
+				// A retry may have stored the record again above the trim or the tombstone.
+				if deleted || (!e.repeatable && (e.trimmed || (hasDeadline && h.isErasedByTombstone(e)))) {
 					name := fmt.Sprint(h.name, " ", e.number)
 					mayStay := !deleted && r.mayBeLeftToRetention(h, e)
 					erased[name] = erasedRecord{topic: t, deleted: deleted, mayStay: mayStay, trimEnd: h.trimConfirmed}
@@ -94,6 +97,14 @@ func (r *run) erasedRecords() map[string]erasedRecord {
 		}
 	}
 	return erased
+}
+
+// isErasedByTombstone reports whether a value has left the leader's log, and its key ends with a tombstone. h.mu must be
+// held.
+func (h *history) isErasedByTombstone(e *entry) bool {
+	last := h.entries[h.lastOfKey[e.key]]
+	isDeleted := last.key == e.key && last.tombstone && last.offset > e.offset && !h.ambiguous[e.key]
+	return isDeleted && e.gone && !e.tombstone && e.visibility == visible
 }
 
 func (r *run) searchDisks(erased map[string]erasedRecord) error {
@@ -119,7 +130,7 @@ func (r *run) mayBeLeftToRetention(h *history, e *entry) bool {
 }
 
 // searchStore requires that the store has no record of a deleted topic, no segment that a trim has passed, and no
-// trimmed record in the backup.
+// erased record in the backup.
 func (r *run) searchStore(erased map[string]erasedRecord) error {
 	isKept := func(name string) bool { return erased[name].topic == nil }
 	for _, key := range r.store.Keys() {

@@ -108,11 +108,11 @@ func excuseOfProblem(kind problem.Kind) excuse { return excuse("problem: " + kin
 
 // problemCauses says for each kind of problem when a cluster that is whole may still have it.
 func problemCauses() map[problem.Kind]func(*run, problem.Problem) bool {
-	hasPartition := func(matches func(r *run, topic string, replicas int) bool) func(*run, problem.Problem) bool {
+	hasPartition := func(matches func(r *run, topic string, replicas []int32) bool) func(*run, problem.Problem) bool {
 		return func(r *run, _ problem.Problem) bool {
 			return slices.ContainsFunc(r.layout.Topics, func(t kmsg.MetadataResponseTopic) bool {
 				return slices.ContainsFunc(t.Partitions, func(p kmsg.MetadataResponseTopicPartition) bool {
-					return len(r.nodes) > 1 && matches(r, *t.Topic, len(p.Replicas))
+					return len(r.nodes) > 1 && matches(r, *t.Topic, p.Replicas)
 				})
 			})
 		}
@@ -124,10 +124,10 @@ func problemCauses() map[problem.Kind]func(*run, problem.Problem) bool {
 		return nodeHasHad(byDamage)(r, p) || r.topicsWithSetbacksOn(p.Subject) != nil
 	}
 	return map[problem.Kind]func(*run, problem.Problem) bool{
-		problem.FewReplicas:    hasPartition(func(r *run, _ string, replicas int) bool { return replicas < r.replicas() }),
-		problem.NoSpareReplica: hasPartition(func(r *run, topic string, _ int) bool { return r.draw.sparesNoReplica(topic) }),
-		problem.DependsOnNode:  hasPartition(func(_ *run, _ string, replicas int) bool { return replicas == 1 }),
-		problem.DependsOnRack:  func(r *run, _ problem.Problem) bool { return r.draw.racks != "" },
+		problem.FewReplicas:    hasPartition(func(r *run, _ string, ids []int32) bool { return len(ids) < r.replicas() }),
+		problem.NoSpareReplica: hasPartition(func(r *run, t string, _ []int32) bool { return r.draw.sparesNoReplica(t) }),
+		problem.DependsOnNode:  hasPartition(func(_ *run, _ string, ids []int32) bool { return len(ids) == 1 }),
+		problem.DependsOnRack:  hasPartition(func(r *run, _ string, ids []int32) bool { return r.shareARack(ids) }),
 
 		problem.DiskSpace: (*run).isNearlyFull, problem.JobStalled: (*run).mayLackRoom,
 		problem.CompactionStalled: (*run).mayLackRoom, problem.RetentionStalled: (*run).mayLackRoom,
@@ -157,6 +157,18 @@ func problemCauses() map[problem.Kind]func(*run, problem.Problem) bool {
 		problem.GroupSlow:        func(_ *run, p problem.Problem) bool { return p.Subject == problem.Group(readertest.Group) },
 		problem.GroupRebalancing: func(r *run, _ problem.Problem) bool { return !r.isCalm() },
 	}
+}
+
+// shareARack reports whether two replicas are in one rack, or the three voters must be.
+func (r *run) shareARack(replicas []int32) bool {
+	countRacks := func(ids []int32) int {
+		racks := map[byte]bool{}
+		for _, id := range ids {
+			racks[r.racks[id]] = true
+		}
+		return len(racks)
+	}
+	return r.racks != "" && (countRacks(replicas) < len(replicas) || countRacks(r.nodeIDs()) < 3)
 }
 
 // nodeOf returns the node that a problem is about, or nil.

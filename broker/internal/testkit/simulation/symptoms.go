@@ -93,7 +93,8 @@ const (
 		preferred election is not carried out; preferred election of a partition is not carried out;
 		reassignment of partitions is not carried out; reassignment of a partition is not carried out;
 		partitions do not return to their preferred leaders; automatic moves are held up;
-		controlled shutdown has failed; controlled shutdown has ended; controlled shutdown of a broker is refused;
+		controlled shutdown has failed; controlled shutdown has ended;
+		controlled shutdown continues; controlled shutdown of a broker is refused;
 		leaders move although records that were acknowledged with acks=N may not be replicated yet;
 		the stop was not clean; partition cannot be moved on; follower is removed from the ISR;
 		the ISR cannot be changed; in-sync replicas are not changed; the eligible leader replicas cannot be checked;
