@@ -103,8 +103,8 @@ func (r *run) erasedRecords() map[string]erasedRecord {
 // held.
 func (h *history) isErasedByTombstone(e *entry) bool {
 	last := h.entries[h.lastOfKey[e.key]]
-	isDeleted := last.key == e.key && last.tombstone && last.offset > e.offset && !h.ambiguous[e.key]
-	return isDeleted && e.gone && !e.tombstone && e.visibility == visible
+	isDeleted := last.key == e.key && last.tombstone && last.offset > e.offset && last.visibility == visible
+	return isDeleted && !h.ambiguous[e.key] && e.gone && !e.tombstone && e.visibility == visible
 }
 
 func (r *run) searchDisks(erased map[string]erasedRecord) error {

@@ -43,6 +43,7 @@ const campaignFaults = 4
 func TestMain(m *testing.M) {
 	flag.Parse()
 	if *seedCount == 0 && *duration == 0 {
+		preferHugePages()
 		m.Run()
 		return
 	}

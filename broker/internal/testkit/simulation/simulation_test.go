@@ -23,10 +23,13 @@ var (
 	logDir    = flag.String("logs", "", "a directory that gets the whole log of each seed")
 )
 
+// heapLimit is the soft limit of the memory of a run.
+const heapLimit = 1 << 30
+
 // simulate does one run in a bubble of its own.
 func simulate(t *testing.T, run func(Options) Result, o Options) (result Result) {
 	defer debug.SetGCPercent(debug.SetGCPercent(800))
-	defer debug.SetMemoryLimit(debug.SetMemoryLimit(1 << 30))
+	defer debug.SetMemoryLimit(debug.SetMemoryLimit(heapLimit))
 	dir, err := makeScratchDir()
 	if err != nil {
 		t.Fatal(err)

@@ -1,0 +1,5 @@
+//go:build simulation && !linux
+
+package simulation
+
+func preferHugePages() {}
