@@ -29,13 +29,12 @@ type replicationParts struct {
 // among them, because they and replication depend on each other in turn.
 func (b *instance) startReplication(_ context.Context, s *services) error {
 	session, inCluster := b.store.Tree.(metatree.Tree)
-	if !inCluster && !b.clusterTest().Controlled {
+	if inCluster {
+		s.replication.heartbeats = b.startHeartbeats(s)
+	} else if !b.clusterTest().Controlled {
 		return nil
 	}
 	fence := controlapi.NewFence(b.store.Controller, b.store.Tree, b.cluster)
-	if inCluster {
-		s.replication.heartbeats = b.startHeartbeats(fence, s)
-	}
 	active := b.newActiveController(session, fence, s)
 	b.startISRChanges(fence, active, s)
 	b.testHook.Visit(&fence, &active)
@@ -70,7 +69,7 @@ func (b *instance) startReplication(_ context.Context, s *services) error {
 }
 
 // startHeartbeats starts to watch the other brokers. It returns nil if heartbeats are turned off.
-func (b *instance) startHeartbeats(fence *controlapi.Fence, s *services) *liveness.Monitor {
+func (b *instance) startHeartbeats(s *services) *liveness.Monitor {
 	dialer := b.listeners.Dialer("")
 	heartbeats := liveness.New(liveness.Config{
 		Cluster:  b.cluster,
@@ -86,7 +85,6 @@ func (b *instance) startHeartbeats(fence *controlapi.Fence, s *services) *livene
 		Logger:   b.logger,
 
 		CertificateExpiry: b.listeners.CertificateExpiry,
-		IsInformed:        fence.IsInformed,
 	})
 	b.replicas.Observe(heartbeats.Observer())
 	heartbeats.Start()

@@ -60,16 +60,6 @@ func (f *Fence) OnFirstRequest(notify func()) {
 // it knows no other broker, and only the topics that it has read at its start.
 func (f *Fence) Informed() <-chan struct{} { return f.informed }
 
-// IsInformed reports whether the channel of Informed is closed.
-func (f *Fence) IsInformed() bool {
-	select {
-	case <-f.informed:
-		return true
-	default:
-		return false
-	}
-}
-
 // SetInformed records that a controller's brokers and topics have been applied.
 func (f *Fence) SetInformed() { f.informOnce.Do(func() { close(f.informed) }) }
 

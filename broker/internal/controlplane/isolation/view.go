@@ -114,7 +114,8 @@ func (v view) deposes(own Cause) bool {
 
 // succeedsController reports whether this broker should replace the controller. That is so if a majority has no contact
 // with the controller, or if this broker has contact with more brokers than the controller has. Neither holds against
-// the successor, so the role does not move back and forth. Several brokers may try, and the tree lets one succeed.
+// the successor, once that has reached the others, so the role does not move back and forth. Several brokers may try,
+// and the tree lets one succeed.
 func (v view) succeedsController() bool {
 	controller := v.peer(v.controller)
 	isMissed := controller.silent || controller.down

@@ -11,6 +11,8 @@ type Snapshot struct {
 	Self       int32
 	Controller int32    // -1 if there is none or it is not known
 	Brokers    []Broker // sorted by id, including this broker
+	// Uninformed says that no controller has listed the brokers since this one started. Brokers then has only this one.
+	Uninformed bool
 }
 
 // Broker is a live broker.

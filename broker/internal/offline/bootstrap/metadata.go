@@ -113,7 +113,9 @@ func (s *Store) readLedger() {
 func (s *Store) readMetadata(ctx context.Context, controllerID int32) ([]controller.Topic, error) {
 	node := meta.BrokerNode{Endpoints: s.config.Endpoints(), Rack: s.config.Initial.Rack}
 	self := cluster.Broker{ID: s.NodeID, Node: node}
-	s.config.Cluster.Set(&cluster.Snapshot{Self: s.NodeID, Controller: controllerID, Brokers: []cluster.Broker{self}})
+	s.config.Cluster.Set(&cluster.Snapshot{
+		Self: s.NodeID, Controller: controllerID, Brokers: []cluster.Broker{self}, Uninformed: true,
+	})
 	if err := s.config.Settings.Load(ctx, s.Controller, s.NodeID); err != nil {
 		return nil, fmt.Errorf("reading the broker's configuration: %w", err)
 	}

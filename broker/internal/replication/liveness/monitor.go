@@ -53,8 +53,6 @@ type Config struct {
 	// Needed reports whether any partition has several replicas. Otherwise nobody could take over from a failed broker,
 	// and no heartbeats are sent.
 	Needed func() bool
-	// IsInformed, which may be nil, reports whether Cluster has had the brokers from a controller.
-	IsInformed func() bool
 	// Disks are those of this broker, and may be nil.
 	Disks *diskwatch.FS
 	// Leads, which may be nil, is LeadsWithFollowers.

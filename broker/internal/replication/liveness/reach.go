@@ -39,7 +39,7 @@ func (m *Monitor) tellReach(resp *kmsg.ApiVersionsResponse) {
 		if w := m.current(id); w != nil && (w.state() == Silent || w.state() == Down && id == live.Controller) {
 			value[len(value)-1] = entrySilent
 		}
-		if id == live.Self && m.conf.IsInformed != nil && !m.conf.IsInformed() {
+		if id == live.Self && live.Uninformed {
 			value[len(value)-1] = entryUninformed
 		}
 	}

@@ -7,6 +7,8 @@ import (
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"gregor/broker/internal/core/cluster"
 )
 
 func (f *fixture) ownReach() *Reach {
@@ -86,8 +88,8 @@ func TestEndOfReportWithRegistrationIsAChange(t *testing.T) {
 func TestBrokerSaysThatNoControllerHasReachedIt(t *testing.T) {
 	for _, informed := range []bool{false, true} {
 		f := &fixture{t: t}
-		f.register(1)
-		f.Monitor = New(Config{Cluster: &f.cache, Timeout: timeout, IsInformed: func() bool { return informed }})
+		f.cache.Set(&cluster.Snapshot{Self: 1, Brokers: []cluster.Broker{{ID: 1}}, Uninformed: !informed})
+		f.Monitor = New(Config{Cluster: &f.cache, Timeout: timeout})
 		if own := f.ownReach(); own.Uninformed == informed || own.Silent != nil {
 			t.Errorf("a broker that is informed: %t reports %+v", informed, own)
 		}
