@@ -280,3 +280,18 @@ func TestAStopForALoanAdvisesToWait(t *testing.T) {
 		t.Errorf("%d bytes are still lent after the job", lent)
 	}
 }
+
+func TestDeletedFilesGoBeforeAJobBorrows(t *testing.T) {
+	const free, size = modelBytes / 2, modelBytes * 493 / 1000
+	m := newModel(t, 0, 0, modelBytes-free)
+	m.delete(modelBytes / 4)
+	c := m.Open(diskroom.Replacement, size)
+	c.Repays(size)
+	if err := c.Reserve(t.Context(), size); err != nil {
+		t.Fatal(err)
+	}
+	m.measure()
+	if stop := m.admit(1, produceStopped); stop != nil {
+		t.Errorf("producers are stopped beside deleted files: %v", stop.Err())
+	}
+}

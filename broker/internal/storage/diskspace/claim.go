@@ -107,7 +107,7 @@ func (c *claim) Take(ctx context.Context, bytes int64) error    { return c.grow(
 
 // grow makes room if it has to: it removes deleted files, and waits for their space if that will be enough.
 func (c *claim) grow(ctx context.Context, bytes int64, write bool) error {
-	shortage, _ := c.try(bytes, write)
+	shortage, _ := c.try(bytes, write, false) // a loan can stop producers, so the deleted files go first
 	if shortage == nil {
 		return nil
 	}
@@ -115,7 +115,7 @@ func (c *claim) grow(ctx context.Context, bytes int64, write bool) error {
 	c.disk.shrinkSegments()
 	for deadline := time.Now().Add(settleTime); ; {
 		c.disk.measure()
-		shortage, passes := c.try(bytes, write)
+		shortage, passes := c.try(bytes, write, true)
 		if shortage == nil {
 			return nil
 		}
@@ -129,7 +129,7 @@ func (c *claim) grow(ctx context.Context, bytes int64, write bool) error {
 }
 
 // try grants bytes, or returns the shortage and whether it will pass when the space of removed files is back.
-func (c *claim) try(bytes int64, write bool) (_ *diskroom.Shortage, passes bool) {
+func (c *claim) try(bytes int64, write, mayBorrow bool) (_ *diskroom.Shortage, passes bool) {
 	d, a := c.disk, &c.disk.account
 	d.mu.Lock()
 	defer d.mu.Unlock()
@@ -139,6 +139,9 @@ func (c *claim) try(bytes int64, write bool) (_ *diskroom.Shortage, passes bool)
 		more = max(bytes-c.reserved, 0)
 	}
 	room := a.room(c.use, c.repaid)
+	if more > 0 && !mayBorrow {
+		room = a.room(c.use, 0)
+	}
 	lacking := more - room
 	if more == 0 {
 		lacking -= a.marks.step // a job that only just fitted need not give up for the next few records
