@@ -8,6 +8,7 @@ import (
 	"slices"
 	"time"
 
+	"gregor/broker/internal/integrity/repair"
 	"gregor/broker/internal/replication/replica"
 	"gregor/internal/protocol"
 	"gregor/log"
@@ -106,15 +107,26 @@ func (s *Scrubber) repair(ctx context.Context, p *replica.Partition, id log.Segm
 	return result
 }
 
-// needsAnotherLeader reports whether d lies in records that this leader has yet to commit, and the rest of the ISR can
-// go on without it. They have every committed record.
+// needsAnotherLeader reports whether d lies in records that this leader has yet to commit, and another member of the
+// ISR can take over. That has every committed record.
 func needsAnotherLeader(p *replica.Partition, d log.Damage) bool {
 	l := p.Leadership()
-	return l.IsLeader && d.Next > p.Log.HighWatermark() && len(l.ISR) > p.MinISR()
+	return l.IsLeader && d.Next > p.Log.HighWatermark() && len(l.ISR) > 1
 }
 
 func overlaps(all []log.Damage, d log.Damage) bool {
 	return slices.ContainsFunc(all, func(other log.Damage) bool { return other.Pos < d.End && d.Pos < other.End })
+}
+
+// unchecked returns the known damage of a segment that a check up to an offset has not found again, and cannot have.
+func (s *Scrubber) unchecked(id log.SegmentID, upTo int64, found []log.Damage) []log.Damage {
+	known := s.known(id)
+	if known == nil {
+		return nil
+	}
+	return slices.DeleteFunc(slices.Clone(known.damage), func(d log.Damage) bool {
+		return d.First < upTo || overlaps(found, d)
+	})
 }
 
 func unpatched(damage []log.Damage, errs []error) (left []log.Damage) {
@@ -182,12 +194,14 @@ func (s *Scrubber) remember(p *replica.Partition, id log.SegmentID, damage []log
 	}
 	l := p.Leadership()
 	turn := time.Duration(slices.Index(l.Replicas, s.config.Replicas.NodeID())) * rebuildStagger
+	var cause error = &damage[0].CorruptError
 	if errors.Is(why, errUncommitted) {
+		cause = fmt.Errorf("%w; %w", cause, repair.ErrStopsWrites)
 		// Producers are waiting. One retry repairs it in place if the followers had already fetched the records.
 		turn = firstRetry
 	}
 	if d.rebuild && s.Rebuild != nil && now.Sub(d.since) >= turn && !p.Log.NeedsRebuild() {
-		s.Rebuild(p, &damage[0].CorruptError)
+		s.Rebuild(p, cause)
 	}
 }
 

@@ -174,7 +174,7 @@ func following(l *log.Log, id log.SegmentID, offset, end int64) int64 {
 func (s *Scrubber) check(
 	ctx context.Context, p *replica.Partition, id log.SegmentID, o log.ScrubOptions,
 ) (outcome, error) {
-	repairs := s.repairs.Load()
+	repairs, highWatermark := s.repairs.Load(), p.Log.HighWatermark()
 	found, err := s.read(ctx, p, id, o)
 	if err != nil || len(found.Damage) == 0 && !s.isDamaged(id) {
 		return outcome{bytes: id.Size(), reindexed: found.Reindexed != nil}, err
@@ -185,6 +185,9 @@ func (s *Scrubber) check(
 		if found, err = s.read(ctx, p, id, log.ScrubOptions{Cached: o.Cached}); err != nil {
 			return outcome{}, err
 		}
+	}
+	if !o.Cached {
+		found.Damage = append(found.Damage, s.unchecked(id, highWatermark, found.Damage)...)
 	}
 	return s.repair(ctx, p, id, found.Damage), nil
 }

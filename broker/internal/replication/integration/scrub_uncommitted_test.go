@@ -18,8 +18,8 @@ import (
 
 // startWithFollowersBehind returns a cluster in which broker 0 leads, and has a fourth record that the brokers in
 // behind have not fetched. They stay in the ISR, and go on after release.
-func startWithFollowersBehind(t testing.TB, behind ...int32) (c repairCluster, release func()) {
-	c.Cluster = brokertest.NewCluster(t, 3, "min.insync.replicas", "2", "auto.leader.rebalance.enable", "false",
+func startWithFollowersBehind(t testing.TB, minISR string, behind ...int32) (c repairCluster, release func()) {
+	c.Cluster = brokertest.NewCluster(t, 3, "min.insync.replicas", minISR, "auto.leader.rebalance.enable", "false",
 		"replica.lag.time.max.ms", "3600000").OnZooKeeper()
 	c.replicas = []int32{0, 1, 2}
 	var disks []*faultfs.FS
@@ -55,14 +55,17 @@ func startWithFollowersBehind(t testing.TB, behind ...int32) (c repairCluster, r
 // The followers reject the damage, so it is never committed, and no replica serves an intact copy of it.
 func TestLeaderWithDamageAboveTheHighWatermarkHandsOver(t *testing.T) {
 	for _, tc := range []struct {
+		minISR string
 		behind []int32
 		want   []string
 	}{
-		{behind: []int32{2}, want: []string{"first", "second", "third", "fourth", "fifth"}},
-		{behind: []int32{1, 2}, want: []string{"first", "second", "third", "fifth"}},
+		{minISR: "2", behind: []int32{2}, want: []string{"first", "second", "third", "fourth", "fifth"}},
+		{minISR: "2", behind: []int32{1, 2}, want: []string{"first", "second", "third", "fifth"}},
+		// The others take no writes without it, but it can commit none either.
+		{minISR: "3", behind: []int32{1, 2}, want: []string{"first", "second", "third", "fifth"}},
 	} {
-		brokertest.Subtest(t, fmt.Sprint(tc.behind), func(t testing.TB) {
-			c, release := startWithFollowersBehind(t, tc.behind...)
+		brokertest.Subtest(t, fmt.Sprint(tc.minISR, tc.behind), func(t testing.TB) {
+			c, release := startWithFollowersBehind(t, tc.minISR, tc.behind...)
 			c.flip(0, "fourth")
 			release()
 			waittest.Until(t, func() error { return waittest.Equal(c.State(topic, 0).Leader, 1) })
@@ -79,7 +82,7 @@ func TestLeaderKeepsLeadingIfTheFollowersHadFetchedTheDamagedRecords(t *testing.
 		t.Skip("on the real clock, the followers may need longer than the leader waits")
 	}
 	brokertest.Run(t, func(t testing.TB) {
-		c, release := startWithFollowersBehind(t, 1, 2)
+		c, release := startWithFollowersBehind(t, "2", 1, 2)
 		epoch := c.State(topic, 0).LeaderEpoch
 		c.flip(0, "third")
 		brokertest.Part[*scrub.Scrubber](c.Brokers[0]).Refetched(c.Brokers[0].Partition(topic, 0).Log, 2, 1<<20)
@@ -89,6 +92,22 @@ func TestLeaderKeepsLeadingIfTheFollowersHadFetchedTheDamagedRecords(t *testing.
 		c.wantRepaired("first", "second", "third", "fourth")
 		if state := c.State(topic, 0); state.LeaderEpoch != epoch {
 			t.Errorf("the repair has changed the state to %+v", state)
+		}
+	})
+}
+
+func TestAScrubUpToTheHighWatermarkDoesNotClearDamageAboveIt(t *testing.T) {
+	if !virtualtime.Available {
+		t.Skip("on the real clock, the leader may hand over first")
+	}
+	brokertest.Run(t, func(t testing.TB) {
+		c, release := startWithFollowersBehind(t, "2", 1, 2)
+		defer release()
+		c.flip(0, "fourth")
+		brokertest.Part[*scrub.Scrubber](c.Brokers[0]).Refetched(c.Brokers[0].Partition(topic, 0).Log, 3, 1<<20)
+		waittest.Until(t, func() error { return waittest.Equal(c.scrubbed(0).Damaged, 1) })
+		if result := scrubNow(t, c.Brokers[0], "1"); result.Damaged != 1 || c.scrubbed(0).Damaged != 1 {
+			t.Errorf("the scrub has found %+v, and left %+v", result, c.scrubbed(0))
 		}
 	})
 }
