@@ -23,14 +23,16 @@ var ErrNotRepaired = errors.New("not repaired")
 
 // awaitWhole waits until every node serves and is healthy, and says that every partition has all replicas in sync.
 func (r *run) awaitWhole(limit time.Duration) {
-	r.await(ErrNotRepaired, "becoming whole", limit, func() error {
-		for _, n := range r.nodes {
-			if err := r.checkNode(n); err != nil {
-				return err
-			}
+	r.await(ErrNotRepaired, "becoming whole", limit, r.checkWhole)
+}
+
+func (r *run) checkWhole() error {
+	for _, n := range r.nodes {
+		if err := r.checkNode(n); err != nil {
+			return err
 		}
-		return nil
-	})
+	}
+	return nil
 }
 
 func (r *run) checkNode(n *node) error {

@@ -243,11 +243,8 @@ func (r *run) awaitRepair() {
 				r.kill(n)
 				r.start(n)
 			}
-			if err := r.checkNode(n); err != nil {
-				return err
-			}
 		}
-		return nil
+		return r.checkWhole()
 	})
 }
 
