@@ -42,6 +42,7 @@ const (
 	tinyOffsetSegments excuse = "a commit exceeds offsets.topic.segment.bytes"
 	earlyDeletion      excuse = "a disk is above gregor.disk.delete.percent"
 	jobWithoutRoom     excuse = "a job waits for room on a tight disk"
+	borrowedRoom       excuse = "producers wait for a copy that needs nearly all free space"
 	compactedQueue     excuse = "a queue reads a compacted topic"
 	movedReplicaGone   excuse = "a move between disks names a replica that its node lacks"
 	datedByWrongClock  excuse = "a segment keeps the date that a wrong clock gave it"
@@ -55,7 +56,7 @@ func allExcuses() (names []string) {
 		lostMarker, compactedOutcome, damagedNode, unrecordedDeletion, stillSetAside, unreplayedRecords,
 		movedAfterCrash, idleConnection, trimmedWaiting, overtakenConsumer, loweredSegments, tinyOffsetSegments,
 		earlyDeletion, workOnFullDisk, jobWithoutRoom, compactedQueue, movedReplicaGone, remoteMetadataAway,
-		lostStillStored, forgottenProducer, datedByWrongClock, otherLeader, leftToRetention, starvedStop,
+		lostStillStored, forgottenProducer, datedByWrongClock, otherLeader, leftToRetention, starvedStop, borrowedRoom,
 	} {
 		names = append(names, string(e))
 	}

@@ -206,16 +206,32 @@ func (r *run) lacksRoomForCopy(n *node) bool {
 	if n == nil || !r.draw.isTight() {
 		return false
 	}
-	var fullest, largest int64
+	used, _, largest := n.fullest()
+	return !fits(largest, largest, r.space.size.Load()-used)
+}
+
+// mayStopForCopy reports whether the copy of a replica could leave a disk no room for producers, even without the files
+// that only wait to be removed.
+func (r *run) mayStopForCopy(n *node) bool {
+	if n == nil || !r.draw.isTight() {
+		return false
+	}
+	_, live, largest := n.fullest()
+	return (live+largest)*100 > r.space.size.Load()*(100-stopMargin)
+}
+
+// fullest returns the most bytes in one log directory of a node, the same without passing files, and the most in one
+// replica.
+func (n *node) fullest() (used, live, largest int64) {
 	for _, logDir := range n.logDirs {
-		used, _ := sizeBelow(n.disk.stored, logDir)
-		fullest = max(fullest, used)
+		all, passing := sizeBelow(n.disk.stored, logDir)
+		used, live = max(used, all), max(live, all-passing)
 		for _, dir := range n.directories() {
 			size, _ := sizeBelow(n.disk.stored, filepath.Join(logDir, dir))
 			largest = max(largest, size)
 		}
 	}
-	return !fits(largest, largest, r.space.size.Load()-fullest)
+	return used, live, largest
 }
 
 // mayHaveFutureRecords reports whether a wrong clock has shown a time that is still to come.

@@ -238,6 +238,9 @@ func (r *run) isExcused(w warning) bool {
 		return excuses(movedReplicaGone, !r.hasDirectory(node, w.partition()) || causes&(byStall|byDiskError) != 0)
 	case w.is("objects in the remote store cannot be checked") && w.errorNames(systemtopic.RemoteMetadata):
 		return excuses(remoteMetadataAway, r.mayLackRemoteMetadata(node))
+	case w.is("almost no space left on the disk: produce requests are rejected; a compaction or a trim has borrowed " +
+		"the room for a copy"):
+		return excuses(borrowedRoom, r.mayStopForCopy(r.machine(node)))
 	case w.failsWith(diskroom.ErrShortage):
 		return excuses(jobWithoutRoom, r.wasFull(node) || r.lacksRoomForCopy(r.machine(node)))
 	case w.failsWith(syscall.ECONNRESET):

@@ -339,7 +339,8 @@ func (w *writer) mayBeRefused(p *pending, err error) bool {
 	case errors.Is(err, kerr.KafkaStorageError):
 		leader := fmt.Sprint("node", w.leader)
 		hasFault := w.run.incidents.present(leader)&(byDiskError|byStall|byFullDisk|byDamage) != 0
-		return hasFault || w.run.watermarks.mayStop(leader, time.Now())
+		return hasFault || w.run.watermarks.mayStop(leader, time.Now()) ||
+			w.run.journal.excuses(borrowedRoom, w.run.mayStopForCopy(w.run.machine(leader)))
 	case errors.Is(err, kerr.RecordListTooLarge):
 		return p.size > w.history.allowed.largestValues()
 	case errors.Is(err, kerr.OutOfOrderSequenceNumber):
