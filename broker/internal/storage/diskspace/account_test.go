@@ -283,15 +283,19 @@ func TestAStopForALoanAdvisesToWait(t *testing.T) {
 
 func TestDeletedFilesGoBeforeAJobBorrows(t *testing.T) {
 	const free, size = modelBytes / 2, modelBytes * 493 / 1000
-	m := newModel(t, 0, 0, modelBytes-free)
-	m.delete(modelBytes / 4)
-	c := m.Open(diskroom.Replacement, size)
-	c.Repays(size)
-	if err := c.Reserve(t.Context(), size); err != nil {
-		t.Fatal(err)
-	}
-	m.measure()
-	if stop := m.admit(1, produceStopped); stop != nil {
-		t.Errorf("producers are stopped beside deleted files: %v", stop.Err())
+	for _, lag := range []time.Duration{0, 30 * time.Second} {
+		synctest.Test(t, func(t *testing.T) {
+			m := newModel(t, lag, 0, modelBytes-free)
+			m.delete(modelBytes / 4)
+			c := m.Open(diskroom.Replacement, size)
+			c.Repays(size)
+			if err := c.Reserve(t.Context(), size); err != nil {
+				t.Fatal(err)
+			}
+			m.measure()
+			if stop := m.admit(1, produceStopped); stop != nil {
+				t.Errorf("with a lag of %v, producers are stopped beside deleted files: %v", lag, stop.Err())
+			}
+		})
 	}
 }

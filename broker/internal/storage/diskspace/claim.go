@@ -115,11 +115,15 @@ func (c *claim) grow(ctx context.Context, bytes int64, write bool) error {
 	c.disk.shrinkSegments()
 	for deadline := time.Now().Add(settleTime); ; {
 		c.disk.measure()
-		shortage, passes := c.try(bytes, write, true)
+		isLate := time.Now().After(deadline)
+		shortage, passes := c.try(bytes, write, false)
+		if shortage != nil && (!passes || isLate) {
+			shortage, passes = c.try(bytes, write, true)
+		}
 		if shortage == nil {
 			return nil
 		}
-		if !passes || time.Now().After(deadline) {
+		if !passes || isLate {
 			return shortage
 		}
 		if err := backoff.Sleep(ctx, recheckAfter); err != nil {
