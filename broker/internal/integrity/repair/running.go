@@ -20,10 +20,6 @@ import (
 // which a leader's last request to add it to the ISR is decided.
 const checkInterval = time.Second
 
-// ErrStopsWrites marks damage in records that a leader has yet to commit. It can commit no later ones either, so waiting
-// for min.insync.replicas other replicas would save no write.
-var ErrStopsWrites = errors.New("no follower can fetch past it")
-
 // run has no timer while no replica is suspended or has an unproven log start.
 func (r *Repairer) run(ctx context.Context) {
 	job := r.config.Jobs.Job(jobs.Spec{
@@ -85,9 +81,6 @@ func (r *Repairer) suspendDamaged(p *replica.Partition, damage error) bool {
 	needed := p.MinISR()
 	if len(p.StartWitnesses()) > 0 {
 		needed = 1 // the empty replicas can only join under another leader
-	}
-	if errors.Is(damage, ErrStopsWrites) {
-		needed = 1
 	}
 	symptom := "replica is damaged"
 	if errors.Is(damage, syscall.EIO) {

@@ -8,7 +8,6 @@ import (
 	"slices"
 	"time"
 
-	"gregor/broker/internal/integrity/repair"
 	"gregor/broker/internal/replication/replica"
 	"gregor/internal/protocol"
 	"gregor/log"
@@ -194,14 +193,12 @@ func (s *Scrubber) remember(p *replica.Partition, id log.SegmentID, damage []log
 	}
 	l := p.Leadership()
 	turn := time.Duration(slices.Index(l.Replicas, s.config.Replicas.NodeID())) * rebuildStagger
-	var cause error = &damage[0].CorruptError
 	if errors.Is(why, errUncommitted) {
-		cause = fmt.Errorf("%w; %w", cause, repair.ErrStopsWrites)
 		// Producers are waiting. One retry repairs it in place if the followers had already fetched the records.
 		turn = firstRetry
 	}
 	if d.rebuild && s.Rebuild != nil && now.Sub(d.since) >= turn && !p.Log.NeedsRebuild() {
-		s.Rebuild(p, cause)
+		s.Rebuild(p, &damage[0].CorruptError)
 	}
 }
 

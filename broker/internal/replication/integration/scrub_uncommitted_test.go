@@ -3,7 +3,10 @@ package integration_test
 import (
 	"fmt"
 	"slices"
+	"strings"
 	"testing"
+
+	"github.com/twmb/franz-go/pkg/kerr"
 
 	"gregor/broker"
 	"gregor/broker/internal/integrity/scrub"
@@ -61,13 +64,17 @@ func TestLeaderWithDamageAboveTheHighWatermarkHandsOver(t *testing.T) {
 	}{
 		{minISR: "2", behind: []int32{2}, want: []string{"first", "second", "third", "fourth", "fifth"}},
 		{minISR: "2", behind: []int32{1, 2}, want: []string{"first", "second", "third", "fifth"}},
-		// The others take no writes without it, but it can commit none either.
 		{minISR: "3", behind: []int32{1, 2}, want: []string{"first", "second", "third", "fifth"}},
 	} {
 		brokertest.Subtest(t, fmt.Sprint(tc.minISR, tc.behind), func(t testing.TB) {
 			c, release := startWithFollowersBehind(t, tc.minISR, tc.behind...)
 			c.flip(0, "fourth")
 			release()
+			if tc.minISR == "3" {
+				waittest.For(t, func() bool { return strings.Contains(problems(c.Brokers[0]), "min.insync.replicas=2") })
+				code := c.Brokers[0].Dial().SetTopicConfig(topic, "min.insync.replicas", "2")
+				brokertest.Must(t, kerr.ErrorForCode(code))
+			}
 			waittest.Until(t, func() error { return waittest.Equal(c.State(topic, 0).Leader, 1) })
 			waittest.Until(t, func() error { return waittest.Equal(c.scrubbed(0).Damaged, 0) })
 			c.WaitForISR(topic, 0, c.replicas...)
