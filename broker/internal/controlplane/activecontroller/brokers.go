@@ -137,17 +137,28 @@ func (t *term) topicsOn(brokers []int32) (names []string) {
 	return names
 }
 
-// publishBrokers shows the live brokers to this broker's clients. If a newer controller has sent its own list, the tree
-// decides which of the two is the controller.
+// publishBrokers shows the live brokers to this broker's clients.
 func (t *term) publishBrokers(ctx context.Context, live *cluster.Snapshot) error {
 	if live == t.announced || t.fence.Publish(t.epoch, live) {
 		return nil
 	}
-	if err := t.control.CheckSeat(ctx); err != nil {
+	if err := t.checkNotReplaced(ctx); err != nil {
 		return err
 	}
 	t.cluster.Set(live)
 	return nil
+}
+
+// checkNotReplaced keeps the term from undoing what a newer controller has sent to this broker, which that one would
+// not send again. The tree decides which of the two is the controller, and this broker's copy of it may lag.
+func (t *term) checkNotReplaced(ctx context.Context) error {
+	if !t.fence.HasSeenNewer(t.epoch) {
+		return nil
+	}
+	if err := t.tree.Sync(ctx); err != nil {
+		return err
+	}
+	return t.control.CheckSeat(ctx)
 }
 
 // announceBrokers tells the other brokers who is live, and asks those that are back to delete what they have missed.

@@ -193,6 +193,9 @@ func updates(changes []controller.Change, offline offlineFunc) []replica.Update 
 
 // apply carries out the controller's decisions on this broker.
 func (t *term) apply(ctx context.Context, updates []replica.Update) error {
+	if err := t.checkNotReplaced(ctx); err != nil {
+		return err
+	}
 	failed, err := t.replicas.Apply(ctx, updates)
 	for tp, err := range failed {
 		t.logger.Error("partition is offline", "topic", tp.Topic, "partition", tp.Partition, "error", err)

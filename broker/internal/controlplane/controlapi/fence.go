@@ -102,6 +102,13 @@ func (f *Fence) SetControllerEpoch(epoch int32) {
 	f.controllerEpoch = epoch
 }
 
+// HasSeenNewer reports whether a later controller than that of an epoch has addressed this broker.
+func (f *Fence) HasSeenNewer(controllerEpoch int32) bool {
+	f.mu.Lock()
+	defer f.mu.Unlock()
+	return controllerEpoch < f.controllerEpoch
+}
+
 // Publish puts a controller's snapshot into the cluster cache. It reports false, and does nothing, if a newer
 // controller has been seen.
 func (f *Fence) Publish(controllerEpoch int32, s *cluster.Snapshot) bool {

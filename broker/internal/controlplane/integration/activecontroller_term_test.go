@@ -13,6 +13,7 @@ import (
 	"gregor/broker/internal/replication/replica"
 	"gregor/broker/internal/testkit/brokertest"
 	"gregor/broker/internal/testkit/kafkatest"
+	"gregor/internal/meta"
 )
 
 // A new controller removes topics from the catalog for three reasons. Only a deletion takes the committed offsets.
@@ -59,5 +60,25 @@ func TestNoDeletionBetweenElectionAndActivation(t *testing.T) {
 		r.TimeoutMillis = 1 // it waits for the activation
 		resp := kafkatest.Do[*kmsg.DeleteTopicsResponse](c, 6, r)
 		kafkatest.WantCode(t, "deletion", resp.Topics[0].ErrorCode, kerr.NotController)
+	})
+}
+
+// No later request would correct it, since the new controller sends only what changes.
+func TestReplacedControllerDoesNotUndoWhatItsSuccessorHasSent(t *testing.T) {
+	brokertest.Run(t, func(t testing.TB) {
+		here, _ := withNeighbour(t)
+		here.Change(brokertest.ToolTopic("a", `"0":[7]`))
+		here.Until("it is led", here.Shows("a", "7:0:0"))
+
+		successor := here.Dial().AsController()
+		successor.Epoch = here.Controller().Epoch() + 1
+		here.Change(meta.SetOp(meta.ControllerEpochPath, fmt.Append(nil, successor.Epoch), meta.AnyVersion))
+		state := kafkatest.PartitionState(0, brokertest.Neighbour, 5)
+		kafkatest.WantCode(t, "tell", successor.UpdateMetadata(8, "a", here.Topic("a").ID, state), nil)
+
+		_ = here.HandleEvent(meta.TopicPath("a")) // it may notice that it was replaced
+		if got := here.Dial().TopicMetadata("a"); got != "7:5:0" {
+			t.Errorf("the topic is %s, want 7:5:0", got)
+		}
 	})
 }
