@@ -126,7 +126,7 @@ func brokerKeys() []drawnKey {
 		{"log.cleaner.dedupe.buffer.size", often, "4194400", compacts},
 		{"log.cleaner.io.buffer.size", often, "1024 16384", compacts},
 		{"log.cleaner.io.buffer.load.factor", seldom, "0.1 0.99", compacts},
-		{"log.cleaner.io.max.bytes.per.second", often, "100000 1000000", compacts},
+		{"log.cleaner.io.max.bytes.per.second", often, "300000 1000000", compacts},
 		{"replica.alter.log.dirs.io.max.bytes.per.second", often, "500000 5000000", hasTwoDirs},
 
 		{"num.replica.fetchers", seldom, "2 4", isCluster},

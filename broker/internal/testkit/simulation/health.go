@@ -154,8 +154,7 @@ func problemCauses() map[problem.Kind]func(*run, problem.Problem) bool {
 			return r.incidents.since(time.Now().Add(-refusalTime), bySmallerSegments, p.Subject.Name)
 		},
 		// The group of the readers commits made-up offsets, at a pace of its own.
-		problem.GroupSlow:        func(_ *run, p problem.Problem) bool { return p.Subject == problem.Group(readertest.Group) },
-		problem.GroupRebalancing: func(r *run, _ problem.Problem) bool { return !r.isCalm() },
+		problem.GroupSlow: func(_ *run, p problem.Problem) bool { return p.Subject == problem.Group(readertest.Group) },
 	}
 }
 

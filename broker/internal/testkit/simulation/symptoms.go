@@ -49,7 +49,7 @@ func symptoms() (all []symptom) {
 		copy of a partition is set aside`)
 	kinds(byStall, `broker N has a slow disk`)
 	kinds(byDiskError|byFullDisk, ofFailedWrites)
-	kinds(byDiskError, `log directory is offline; sync failed`)
+	kinds(byDiskError, `sync failed`)
 	// A short write tears a snapshot, also in a clean stop. A failed read ends a rebuild that has removed the indexes.
 	kinds(byCrash|byDiskError, `producer snapshot is not usable; rebuilding the indexes of a segment`)
 	kinds(byFullDisk, ofAFullDisk)
@@ -67,68 +67,46 @@ func symptoms() (all []symptom) {
 // These are kinds of warning, separated by semicolons.
 const (
 	ofTheDraw = `dangerous setting; check this setting; listener without authentication;
-		nobody can log in to the schema registry; records were deleted before a group had finished them;
-		more groups had not finished the deleted records; a request may have dropped unfinished records;
+		records were deleted before a group had finished them; more groups had not finished the deleted records;
+		a request may have dropped unfinished records;
 		delayed records may go to other partitions of the target than other records with their keys`
 
 	ofAnOutage = `broker does not respond to heartbeats; broker is down; broker responds, but cannot reach this one;
-		cannot reach the broker; the metadata cannot be told of trims and of the ends of logs; broker did not answer;
-		broker failed with partitions; broker refused a change; broker refuses what the controller says;
-		broker cannot do what the controller says of a partition; broker does not say where its logs end;
-		broker N cannot store records;
-		broker cannot store records; broker N keeps pausing; broker cannot use its replicas of partitions;
-		connection ended; this broker is cut off from its cluster; this broker closes the connections of clients;
-		this broker's session has ended during a fault of its disk; this broker lacks CPU and slows its clients down;
-		the metadata session has ended; ending the session of a node; metadata cannot be changed;
-		changes of the cluster cannot be followed; changes of settings cannot be followed;
-		changes of ACLs cannot be followed; changes of the settings of other brokers cannot be followed;
-		changes of delegation tokens cannot be followed;
+		cannot reach the broker; broker did not answer; broker failed with partitions; broker refused a change;
+		broker refuses what the controller says; broker cannot do what the controller says of a partition;
+		broker N cannot store records; broker cannot store records; broker N keeps pausing;
+		broker cannot use its replicas of partitions; connection ended; this broker is cut off from its cluster;
+		this broker closes the connections of clients; this broker's session has ended during a fault of its disk;
+		this broker lacks CPU and slows its clients down; the metadata session has ended; ending the session of a node;
+		metadata cannot be changed; changes of the cluster cannot be followed;
 		changes of the metadata cannot be noted in the log directories; cannot join the cluster yet;
-		cannot change the voters of the quorum; handing over the quorum's leadership;
+		handing over the quorum's leadership;
 		handing over the quorum's leadership to a voter that has contact with more nodes;
-		raft: failed to install snapshot; raft: failed to send snapshot to; raft: failed to take snapshot;
-		cannot compare the logs with the metadata yet; the settings cannot be compared with those of the other brokers;
-		holds of retention cannot be shared with the other brokers; the controller is replaced;
-		another broker has heard of a later controller; control request is rejected;
-		preferred election is not carried out; preferred election of a partition is not carried out;
-		reassignment of partitions is not carried out; reassignment of a partition is not carried out;
-		partitions do not return to their preferred leaders; automatic moves are held up;
-		controlled shutdown has failed; controlled shutdown has ended;
+		raft: failed to install snapshot; raft: failed to take snapshot; the controller is replaced;
+		another broker has heard of a later controller; control request is rejected; controlled shutdown has failed;
 		controlled shutdown continues; controlled shutdown of a broker is refused;
 		leaders move although records that were acknowledged with acks=N may not be replicated yet;
-		the stop was not clean; partition cannot be moved on; follower is removed from the ISR;
-		the ISR cannot be changed; in-sync replicas are not changed; the eligible leader replicas cannot be checked;
-		cannot fetch from the leader; cannot replicate the partition; a replica cannot follow its leader;
-		partition is offline; a broker is gone; replicas of a broker that is gone cannot be rebuilt; no coordinator;
-		state of a coordinator could not be loaded; partitions of a coordinator's topic cannot be counted;
-		coordinator has too few in-sync replicas; a coordinator's partition cannot be pruned;
+		the stop was not clean; follower is removed from the ISR; the ISR cannot be changed;
+		in-sync replicas are not changed; the eligible leader replicas cannot be checked; cannot fetch from the leader;
+		cannot replicate the partition; partition is offline; a broker is gone;
+		replicas of a broker that is gone cannot be rebuilt; no coordinator;
+		state of a coordinator could not be loaded; a coordinator's partition cannot be pruned;
 		group could not be stored; share coordinator is not available; share state could not be stored;
-		state of a share group could not be changed; a share partition cannot be loaded;
-		the state of a share partition cannot be stored; the locks of a share group keep expiring;
-		transaction could not be stored; transaction coordinator was not reached;
-		transaction markers cannot be written; a broker gets no producer ids; no producer id could be given;
-		delayed records cannot be delivered; dead letters cannot be written;
-		the offsets of queues and of gregor.retention.groups cannot be read;
-		the unread records of groups and queues cannot be checked;
-		the report of records deleted unread cannot be stored; disks, groups and transactions cannot be checked;
-		the offsets of groups do not expire; the state of deleted topics cannot be removed;
-		deleted topics are in the metadata still; deleted topics are not cleaned up yet;
+		a share partition cannot be loaded; the state of a share partition cannot be stored;
+		the locks of a share group keep expiring; transaction coordinator was not reached;
+		transaction markers cannot be written; no producer id could be given; delayed records cannot be delivered;
+		dead letters cannot be written; the report of records deleted unread cannot be stored;
+		deleted topics are in the metadata still;
 		replicas of a deleted topic stay on a broker until it can delete them;
-		copies of deleted topics that were set aside may remain; partitions of deleted topics cannot be removed yet;
-		names of deleted topics stay taken until a broker has deleted its replicas; topics could not be made;
-		the controller did not make a topic; internal topic has fewer replicas than the default;
-		internal topic waits for more brokers; internal topics of a streams group were not created;
-		replicas here that the controller does not know; clients cannot be told of a partition;
-		configuration cannot be read; the controller has stored no backup in the bucket;
-		the backup may lack the newest changes; the backup is set up, but the controller does not make it;
+		names of deleted topics stay taken until a broker has deleted its replicas;
+		the controller has stored no backup in the bucket; the backup may lack the newest changes;
 		segments cannot be copied to the store; segments cannot be deleted from the store yet;
 		a copy that is listed as unfinished is complete in the store;
 		segments that were not listed are complete in the store; tiered storage cannot work on partitions;
-		tiered storage does not respond; the schema registry cannot read its topic or save its ids;
-		tiered storage and the backup wait for the metadata; the reports of lost records cannot be read or removed;
+		tiered storage does not respond; tiered storage and the backup wait for the metadata;
 		partitions take no requests until their logs have skipped the offsets of lost records;
-		the quorum's log on this node is a copy; a part of the last backup is stored again;
-		mirror link needs attention; cannot copy a mirror partition; the mirror link other cannot read its source`
+		the quorum's log on this node is a copy; mirror link needs attention; cannot copy a mirror partition;
+		the mirror link other cannot read its source`
 
 	ofACrash = `cutting a torn tail off the log; time index lacks the newest batches;
 		rebuilding the transaction index of a segment;
@@ -143,34 +121,24 @@ const (
 
 	// A broker removes a manifest that it cannot write. Its next start then has no proof of the log starts.
 	ofFailedWrites = `the manifest is not used; a log start that has no checksum hides records;
-		segments below a log start that has no checksum are renamed;
-		the checkpointed log start is above that of another replica;
-		the checkpointed log start is above that of the tier mark;
-		no other replica has records to confirm the log start; log is offline after a storage failure;
-		topic id cannot be read; topic id cannot be written`
+		segments below a log start that has no checksum are renamed; log is offline after a storage failure;
+		topic id cannot be read`
 
-	ofAFullDisk = `disk is full; almost no space left on the disk; half of the disk's reserve is used;
-		the disk is above gregor.disk.delete.percent;
-		a removed replica stays on this broker until it has room or starts again;
-		remote segments are read through a small cache in memory;
-		replicas cannot be created and are offline until the cause is corrected; partition is not moved;
-		partition could not be moved to another log directory`
+	ofAFullDisk = `almost no space left on the disk; half of the disk's reserve is used;
+		the disk is above gregor.disk.delete.percent; partition is not moved`
 
-	ofTheStore = `the remote store is unavailable; the remote store refuses this broker; waiting for the remote store;
-		consumers of remote segments wait; objects in the remote store cannot be checked;
-		copies cannot be found in the store; segments in the remote store cannot be read;
-		a segment in the store is not listed; a remote segment cannot be read;
-		old backups cannot be deleted from the bucket; objects of the backup cannot be replaced;
-		the repair of the backup has failed; a part of the backup cannot be read`
+	ofTheStore = `the remote store is unavailable; waiting for the remote store; consumers of remote segments wait;
+		objects in the remote store cannot be checked; copies cannot be found in the store;
+		segments in the remote store cannot be read; a segment in the store is not listed;
+		a remote segment cannot be read; old backups cannot be deleted from the bucket;
+		objects of the backup cannot be replaced; a part of the backup cannot be read`
 
 	ofALoss = `unclean leader election; unclean leader election may have been stored; a log skips offsets;
 		truncating committed records that the leader lacks; truncated committed records that the leader does not have;
-		removing the oldest copy of truncated records; cannot keep a copy of truncated records;
-		part of a log is set aside; replica is set aside after a recovery;
+		cannot keep a copy of truncated records; part of a log is set aside; replica is set aside after a recovery;
 		replica is set aside and copied from its leader again; log may be newer than the metadata and is set aside;
 		a transaction may have lost its marker and its outcome is not known;
 		a share group will skip the next records of a partition; another replica has all the records that this one had;
-		log lacks records; what is left of the missing records is kept in a file;
 		partition has no leader: its only in-sync replica;
 		the store has records that this log lost with its directory or in an unclean election;
 		logs end below their backup; records that no replica had are back from the bucket`

@@ -99,7 +99,7 @@ func TestAFullDiskExplainsOnlyTheWarningsOfItsNode(t *testing.T) {
 	for node, want := range map[string]bool{"node1": true, "node2": false} {
 		r := newJudgedRun(t, nil)
 		r.space.note([]string{"node1"}, 1, 1)
-		if got := r.accepts(`msg="disk is full" on=` + node); got != want {
+		if got := r.accepts(`msg="almost no space left on the disk" on=` + node); got != want {
 			t.Errorf("the warning of %s is explained: %t, want %t", node, got, want)
 		}
 	}
