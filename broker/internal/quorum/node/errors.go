@@ -16,6 +16,9 @@ var (
 	ErrNotCommitted = errors.New("has not committed in time")
 )
 
+// ErrLogHangs is why a node's calls time out while its disk does not finish a write.
+var ErrLogHangs = errors.New("a write to the quorum's log hangs")
+
 var errNoLeader = errors.New("no leader is known")
 
 // timeoutError matches context.DeadlineExceeded, so that clients get REQUEST_TIMED_OUT, without having its text.

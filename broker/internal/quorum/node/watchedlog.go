@@ -1,7 +1,6 @@
 package node
 
 import (
-	"errors"
 	"fmt"
 	"slices"
 	"sync/atomic"
@@ -62,10 +61,10 @@ func (l *watchedLog) problem() error {
 	case w.err != nil:
 		return fmt.Errorf("the last write of this node has failed: %v", w.err)
 	case time.Since(w.at) > l.limit:
-		return fmt.Errorf("a write to the quorum's log has taken more than %v; check this node's disk", l.limit)
+		return fmt.Errorf("%w for more than %v; check this node's disk", ErrLogHangs, l.limit)
 	case time.Since(w.at) > l.limit/12 && l.disks.Report().Level == diskwatch.Stalled:
 		// The leader's partitions wait for this write, and have waited for the same disk already.
-		return errors.New("a write to the quorum's log hangs, and so do others; check this node's disk")
+		return fmt.Errorf("%w, and so do others; check this node's disk", ErrLogHangs)
 	}
 	return nil
 }
