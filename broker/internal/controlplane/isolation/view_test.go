@@ -201,10 +201,10 @@ func TestBrokerThatNoControllerHasReachedIsOnTheSideOfTheOthers(t *testing.T) {
 		controller peer
 		deposes    bool
 	}{
-		"a silent controller":         {peer{id: 1, silent: true}, true},
-		"a controller that is gone":   {peer{id: 1, down: true}, true},
-		"a controller that is busy":   {peer{id: 1, reach: &liveness.Reach{Registered: []int32{1, 2, 3}}}, false},
-		"a controller that restarted": {peer{id: 1, reach: &liveness.Reach{Registered: []int32{1}, Uninformed: true}}, false},
+		"a silent controller":       {peer{id: 1, silent: true}, true},
+		"a controller that is gone": {peer{id: 1, down: true}, true},
+		"a controller that is busy": {peer{id: 1, reach: &liveness.Reach{Registered: []int32{1, 2, 3}}}, false},
+		"a restarted controller":    {peer{id: 1, reach: &liveness.Reach{Registered: []int32{1}, Uninformed: true}}, false},
 	} {
 		v := view{self: 3, controller: 1, peers: []peer{tc.controller, restarted}}
 		if v.unregistered() {

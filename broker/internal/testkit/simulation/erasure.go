@@ -57,7 +57,7 @@ func (r *run) awaitErased() {
 	r.awaitGone(erased, began, r.searchStore)
 }
 
-// awaitGone repeats a search until erasureTime after began. If some records may stay longer, it takes them out of erased.
+// awaitGone repeats a search until erasureTime after began. It takes records that may stay longer out of erased.
 func (r *run) awaitGone(erased map[string]erasedRecord, began time.Time, search func(map[string]erasedRecord) error) {
 	for len(erased) > 0 {
 		err := search(erased)
@@ -99,8 +99,8 @@ func (r *run) erasedRecords() map[string]erasedRecord {
 	return erased
 }
 
-// isErasedByTombstone reports whether a value has left the leader's log, and its key ends with a tombstone. h.mu must be
-// held.
+// isErasedByTombstone reports whether a value has left the leader's log, and its key ends with a tombstone.
+// h.mu must be held.
 func (h *history) isErasedByTombstone(e *entry) bool {
 	last := h.entries[h.lastOfKey[e.key]]
 	isDeleted := last.key == e.key && last.tombstone && last.offset > e.offset && last.visibility == visible

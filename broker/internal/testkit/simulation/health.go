@@ -124,10 +124,12 @@ func problemCauses() map[problem.Kind]func(*run, problem.Problem) bool {
 		return nodeHasHad(byDamage)(r, p) || r.topicsWithSetbacksOn(p.Subject) != nil
 	}
 	return map[problem.Kind]func(*run, problem.Problem) bool{
-		problem.FewReplicas:    hasPartition(func(r *run, _ string, ids []int32) bool { return len(ids) < r.replicas() }),
-		problem.NoSpareReplica: hasPartition(func(r *run, t string, _ []int32) bool { return r.draw.sparesNoReplica(t) }),
-		problem.DependsOnNode:  hasPartition(func(_ *run, _ string, ids []int32) bool { return len(ids) == 1 }),
-		problem.DependsOnRack:  hasPartition(func(r *run, _ string, ids []int32) bool { return r.shareARack(ids) }),
+		problem.NoSpareReplica: hasPartition(func(r *run, topic string, _ []int32) bool {
+			return r.draw.sparesNoReplica(topic)
+		}),
+		problem.FewReplicas:   hasPartition(func(r *run, _ string, ids []int32) bool { return len(ids) < r.replicas() }),
+		problem.DependsOnNode: hasPartition(func(_ *run, _ string, ids []int32) bool { return len(ids) == 1 }),
+		problem.DependsOnRack: hasPartition(func(r *run, _ string, ids []int32) bool { return r.shareARack(ids) }),
 
 		problem.DiskSpace: (*run).isNearlyFull, problem.JobStalled: (*run).mayLackRoom,
 		problem.CompactionStalled: (*run).mayLackRoom, problem.RetentionStalled: (*run).mayLackRoom,

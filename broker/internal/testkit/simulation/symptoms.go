@@ -30,6 +30,7 @@ func symptoms() (all []symptom) {
 	failures(byOutage, context.DeadlineExceeded, os.ErrDeadlineExceeded, syscall.ECONNREFUSED, protocol.ErrNoAnswer,
 		code(kerr.NotLeaderForPartition), code(kerr.NotEnoughReplicas), rpc.ErrNotSent,
 		quorum.ErrNoMajority, quorum.ErrNotTaken, quorum.ErrNotCommitted, state.ErrNoSession)
+	failures(byStall, quorum.ErrLogHangs)
 	failures(byCrash, syscall.ECONNRESET)
 	failures(byDiskError, syscall.EIO)
 	failures(byFullDisk, syscall.ENOSPC)

@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"errors"
 	"fmt"
+	"path/filepath"
 	"slices"
 	"strconv"
 	"strings"
@@ -205,8 +206,11 @@ func (r *run) isExcused(w warning) bool {
 	switch {
 	case w.is("client keeps being refused", "write refused"):
 		return r.mayRefuse(w)
-	case w.is("replica is damaged", leavesTheISR, copiedAgain) && w.failsWith(log.ErrStartDisputed):
+	case w.is("replica is damaged", leavesTheISR) && w.failsWith(log.ErrStartDisputed), w.is(copiedAgain):
 		return excuses(unrecordedDeletion, r.mayLackLogStart(node, w.partition()))
+	case w.is("log lacks records"):
+		// The start after that has noted what the replica lacks, and this one finds the note.
+		return excuses(unrecordedDeletion, r.mayLackLogStart(node, filepath.Base(w["dir"])))
 	case w.is("directory is left alone: its log was set aside", "a compressed, copied or renamed segment is ignored"):
 		_, hasSetAside := r.setAsideAt.Load(node) // which has needed a cause
 		return excuses(stillSetAside, hasSetAside)
