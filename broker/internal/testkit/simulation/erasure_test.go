@@ -9,6 +9,7 @@ import (
 	"testing"
 	"time"
 
+	"gregor/broker/internal/backup"
 	"gregor/broker/internal/testkit/memstore"
 	"gregor/log/batch"
 )
@@ -33,11 +34,13 @@ func TestARemoteSegmentStaysOnlyUntilATrimHasPassedItsMarker(t *testing.T) {
 	for name, test := range map[string]struct {
 		marker, deleted bool
 		trim            int64
+		prefix          string
 		want            error
 	}{
 		"a trim past the record":  {trim: 1, want: ErrNotErased},
 		"a trim up to the marker": {marker: true, trim: 1},
 		"a trim past the marker":  {marker: true, trim: 2, want: ErrNotErased},
+		"a trim in the backup":    {marker: true, trim: 1, prefix: backup.Prefix, want: ErrNotErased},
 		"a deleted topic":         {marker: true, trim: 1, deleted: true, want: ErrNotErased},
 	} {
 		r := newJudgedRun(t, nil)
@@ -57,7 +60,7 @@ func TestARemoteSegmentStaysOnlyUntilATrimHasPassedItsMarker(t *testing.T) {
 			batch.Stamp(marker, 1, 0)
 			segment = append(segment, marker...)
 		}
-		if err := r.store.Put(r.ctx, "segment.log", bytes.NewReader(segment), int64(len(segment))); err != nil {
+		if err := r.store.Put(r.ctx, test.prefix+"segment.log", bytes.NewReader(segment), int64(len(segment))); err != nil {
 			t.Fatal(err)
 		}
 		h.confirmTrim(test.trim, time.Now())

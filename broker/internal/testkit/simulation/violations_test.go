@@ -9,6 +9,7 @@ import (
 	"testing/synctest"
 	"time"
 
+	"gregor/broker/internal/testkit/memstore"
 	"gregor/internal/protocol"
 	"gregor/log/batch"
 	"gregor/log/vfs/crashfs"
@@ -48,7 +49,7 @@ func TestARecordThatMustGoFailsARunIfItStays(t *testing.T) {
 		ErrNotErased: func(r *run, e *entry) {
 			e.trimmed = true
 			r.draw.diskSize = 8 << 20 // a tight disk is no excuse
-			r.draw.backup = true      // so there is no store to search
+			r.store = memstore.New()
 			r.awaitErased()
 		},
 		ErrWorkUndone: func(r *run, e *entry) {
