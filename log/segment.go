@@ -64,6 +64,9 @@ type segment struct {
 	// indexFault is why a scrub has removed the indexes, or nil. It is set before the segment is shared.
 	indexFault error
 
+	// shortened is set before a truncation cuts the file. Another segment then has its name.
+	shortened atomic.Bool
+
 	reported atomic.Bool             // see reportUnreadable
 	patches  atomic.Int32            // counts the calls of Log.Patch that have written to the file
 	vouched  atomic.Pointer[[]int64] // see vouchFor

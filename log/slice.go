@@ -49,6 +49,9 @@ func (s *Slice) Release() {
 	}
 }
 
+// Truncated reports whether a truncation of the log has shortened File since the read.
+func (s *Slice) Truncated() bool { return s.seg != nil && s.seg.shortened.Load() }
+
 // lentFile is the File of a slice that was not read from a log, such as a cached part of a remote segment.
 type lentFile interface{ ReleaseSlice() }
 

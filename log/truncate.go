@@ -168,6 +168,7 @@ func (l *Log) truncate(cut logPosition) error {
 			return err
 		}
 	}
+	old.shortened.Store(true)
 	if err := l.reopenCut(s, cut.pos); err != nil {
 		return err
 	}

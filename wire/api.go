@@ -139,6 +139,14 @@ type Section struct {
 	Stream Stream
 	// Release is called exactly once, when the bytes were sent or will never be.
 	Release func()
+	// Owner, unless it is nil, is asked before Release why the section has ended early.
+	Owner Owner
+}
+
+// Owner knows what has happened to the file of a section.
+type Owner interface {
+	// Truncated reports whether the owner has shortened the file on purpose. That is no fault to warn of.
+	Truncated() bool
 }
 
 // Config configures a Server. Zero values mean the defaults given.

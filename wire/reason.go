@@ -19,6 +19,7 @@ const (
 	reasonHandler
 	reasonPanic
 	reasonShortSection
+	reasonTruncated
 	reasonShutdown
 	reasonPerIP
 	reasonRate
@@ -63,6 +64,8 @@ func (r reason) String() string {
 		return "panic"
 	case reasonShortSection:
 		return "section shorter than promised"
+	case reasonTruncated:
+		return "log truncated during a response"
 	case reasonShutdown:
 		return "shutdown"
 	case reasonPerIP:
@@ -95,7 +98,7 @@ func (r reason) String() string {
 func (r reason) quiet() bool {
 	switch r {
 	case reasonPeerClosed, reasonConnError, reasonIdle, reasonShutdown, reasonHandshake, reasonLoginFailed,
-		reasonRestricted:
+		reasonRestricted, reasonTruncated:
 		return true
 	}
 	return false

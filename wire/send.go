@@ -44,11 +44,13 @@ func (c *conn) flush() *ending {
 	c.sends.Add(1)
 	err := c.send()
 	c.sends.Add(1)
-	c.dropOut()
+	defer c.dropOut()
 	c.lastActive = time.Now()
 	switch {
 	case err == nil:
 		return nil
+	case errors.Is(err, errShort) && slices.ContainsFunc(c.out.sections, isTruncated):
+		return end(reasonTruncated, err.Error())
 	case errors.Is(err, errShort), errors.Is(err, errStream):
 		return end(reasonShortSection, err.Error())
 	case errors.Is(err, errSlow):
@@ -60,6 +62,8 @@ func (c *conn) flush() *ending {
 	}
 	return end(reasonConnError, err.Error())
 }
+
+func isTruncated(s placed) bool { return s.Owner != nil && s.Owner.Truncated() }
 
 // dropOut empties out, sent or not.
 func (c *conn) dropOut() {

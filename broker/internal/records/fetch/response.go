@@ -160,7 +160,8 @@ func (e *encoder) part(f *partitionFetch) {
 	case f.copied != nil:
 		e.p.Buf = append(e.p.Buf, f.copied...)
 	case f.slice.Size > 0:
-		e.p.Add(wire.Section{Source: f.slice.File, Off: f.slice.Pos, Len: f.slice.Size, Release: f.slice.Release})
+		s := &f.slice
+		e.p.Add(wire.Section{Source: s.File, Off: s.Pos, Len: s.Size, Release: s.Release, Owner: s})
 	}
 	e.partTags(f)
 }

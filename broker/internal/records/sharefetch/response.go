@@ -157,7 +157,7 @@ func (r *records) encode(out *wire.Payload) {
 		if e.size >= invariants.Threshold("loaded-share-fetch", minLoaded, 256) {
 			r.disk.Load(diskturn.Consumers, r.slice.File, e.pos, int64(e.size), 0, time.Now().Add(loadTime))
 		}
-		section := wire.Section{Source: r.slice.File, Off: e.pos, Len: e.size}
+		section := wire.Section{Source: r.slice.File, Off: e.pos, Len: e.size, Owner: &r.slice}
 		if i == len(r.extents)-1 {
 			section.Release = r.slice.Release
 		}
