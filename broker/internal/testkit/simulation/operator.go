@@ -327,19 +327,33 @@ func (r *run) electUnclean(*drawnTopic) {
 	r.watchesOffline = true
 }
 
-func (r *run) electForOffline() {
+// electForOffline requests an unclean election for each partition without a leader. Unless all is set, it does so only
+// where the last in-sync replica was never created.
+func (r *run) electForOffline(all bool) {
 	m, err := r.look()
 	if err != nil {
 		return
 	}
 	for _, h := range r.histories() {
-		if d := describe(m, h.partition); d.Leader < 0 && len(d.Replicas) > 1 {
+		d := describe(m, h.partition)
+		if d.Leader < 0 && len(d.Replicas) > 1 && (all || (len(d.ISR) == 1 && r.wasNeverCreated(d.ISR[0], h))) {
 			r.journal.printf("request an unclean election for %s", h.name)
 			r.permitElection(h.topic)
 			h.requestElection()
 			r.elect(h, uncleanLeader)
 		}
 	}
+}
+
+// wasNeverCreated reports whether a node lacks a replica that it was given while its disk was faulty, and has crashed.
+// Its broker cannot tell that from a log that it has lost.
+func (r *run) wasNeverCreated(id int32, h *history) bool {
+	name, partition := hostName(id), h.partition.String()
+	faults := r.incidents.find(func(i *incident) bool {
+		isFaulty := i.injected && i.node == name && i.causes&(byStall|byDiskError|byFullDisk) != 0
+		return isFaulty && i.isOpen() && !slices.Contains(i.replicas, partition)
+	})
+	return faults != nil && r.causesOn(name)&byCrash != 0 && !r.hasDirectory(name, partition)
 }
 
 // restartConsumers has the groups go on from their stored offsets, and the other readers begin again.
