@@ -57,6 +57,7 @@ type Dir struct {
 	futures   []futureDir // found by OpenSet
 	strays    strayList
 	vanished  map[TopicPartition]bool // found by OpenSet; see findVanished
+	loaded    []TopicPartition        // the partitions that OpenSet has found, sorted by compareNames
 	stop      chan struct{}
 	running   sync.WaitGroup // the background goroutines
 
@@ -264,6 +265,7 @@ func (d *Dir) loadAll() error {
 		}
 	}
 	d.vanished = d.findVanished()
+	d.loaded = slices.SortedFunc(slices.Values(names), compareNames)
 	return err
 }
 

@@ -50,6 +50,15 @@ func (s *Set) EndAtLastStop(tp TopicPartition) (end int64, known bool) {
 	return end, known && s.WasClean()
 }
 
+// HadAtStart reports whether OpenSet has found a partition, or a record that a directory should have it. A partition
+// has such a record from its first checkpoint on.
+func (s *Set) HadAtStart(tp TopicPartition) bool {
+	return slices.ContainsFunc(s.live(), func(d *Dir) bool {
+		_, found := slices.BinarySearchFunc(d.loaded, tp, compareNames)
+		return found || d.vanished[tp]
+	})
+}
+
 // promisesHighWatermark reports whether everything below a log's checkpointed high watermark was durable.
 func promisesHighWatermark(o *log.Options) bool { return o.Replicated && o.Config.FlushMessages <= 1 }
 

@@ -53,6 +53,7 @@ func (r *Repairer) Prepare(ctx context.Context) error {
 	if err != nil {
 		return fmt.Errorf("reading the states of this broker's partitions: %w", err)
 	}
+	r.finishCreations(replicas)
 	brokers, err := r.config.Metadata.Brokers(ctx)
 	if err != nil {
 		return fmt.Errorf("reading the registered brokers: %w", err)
@@ -77,6 +78,36 @@ func (r *Repairer) Prepare(ctx context.Context) error {
 	r.reportRebuilt(rebuilt)
 	r.start()
 	return nil
+}
+
+// finishCreations gives empty logs to the replicas that the last run has ended before it could create them. They are
+// then compared with the others as after any crash. If they left the ISR, a crash of all brokers would leave nobody
+// to elect.
+//
+// The last electable replica gets none. An earlier start may have found its log lost, and has not kept that evidence.
+// Any other would have stopped being electable then.
+func (r *Repairer) finishCreations(replicas []local) {
+	if !r.runs.sameDirectories || r.catalog.MayLackTopics() {
+		return // the logs may be on another disk, or have moved away since this metadata was current
+	}
+	var unfinished []*local
+	var specs []logdir.Spec
+	for i := range replicas {
+		one := &replicas[i]
+		isOneOfSeveral := election.Electable(one.state, r.nodeID) && len(one.state.ISR)+len(one.state.ELR) > 1
+		if isOneOfSeveral && one.faulty != nil && one.faulty.kind == missing && !r.config.Dirs.HadAtStart(one.id) {
+			unfinished = append(unfinished, one)
+			specs = append(specs, logdir.Spec{TopicPartition: one.id, TopicID: one.faulty.topicID})
+		}
+	}
+	if len(specs) == 0 {
+		return
+	}
+	// The logs that cannot be created stay missing. The replica manager tries again, and reports the error.
+	_, _ = r.config.Dirs.Create(specs...)
+	for _, one := range unfinished {
+		*one = r.examine(one.id, one.faulty.topicID, one.state)
+	}
 }
 
 // reportRebuilt does not warn of a log that is missing on the usual disks, and of which they have no checkpoint. Its

@@ -65,6 +65,8 @@ type runs struct {
 	outdated bool
 	// newDirectory says that it has found one that no earlier run has used.
 	newDirectory bool
+	// sameDirectories says that it has found those of the latest run, and no others.
+	sameDirectories bool
 
 	mu     sync.Mutex
 	stamps map[string]stamp // by log directory
@@ -129,7 +131,24 @@ func (r *runs) examine(ctx context.Context) error {
 		}
 		r.stamps[dir.Path], r.latest = s, max(r.latest, s.Run)
 	}
+	r.sameDirectories = r.areThoseOfLatestRun(stored)
 	return nil
+}
+
+// areThoseOfLatestRun compares the stamps with the numbers in the metadata. The caller holds mu.
+func (r *runs) areThoseOfLatestRun(stored map[string]int64) bool {
+	used := 0
+	for key, run := range stored {
+		if key != latestKey && run == stored[latestKey] {
+			used++
+		}
+	}
+	for _, s := range r.stamps {
+		if s.Run == 0 || s.Run < stored[latestKey] || stored[s.Directory] != stored[latestKey] {
+			return false
+		}
+	}
+	return used == len(r.stamps)
 }
 
 // judge compares a stamp, which is zero for a directory that has none, with the numbers in the metadata.
