@@ -26,6 +26,8 @@ const (
 	byDraw cause = 1 << iota
 	// byOutage is a node that cannot be reached or cannot work, for whatever reason.
 	byOutage
+	// byPeerOutage is the outage of a node that warns, or of the one that it names. No incident has this cause.
+	byPeerOutage
 	// byCrash is a process that has ended without a clean stop.
 	byCrash
 	// byPowerCut is a machine that has restarted before its broker had synced all records.
@@ -174,7 +176,7 @@ func (r *run) expectIn(topic string, causes cause) {
 
 // expectOn is expect for a node that a fault hits besides its victim.
 func (r *run) expectOn(n *node, causes cause) {
-	r.incidents.add(&incident{causes: causes, node: n.name(), replicas: n.directories()})
+	r.incidents.add(&incident{causes: byOutage | causes, node: n.name(), replicas: n.directories()})
 }
 
 // inject begins a fault, and returns what ends it.

@@ -307,6 +307,7 @@ func (r *run) beginStop(n *node) {
 	if p.stopped != nil || !p.serving.Load() {
 		return
 	}
+	r.incidents.add(&incident{causes: byOutage, node: n.name(), ended: time.Now()})
 	ctx, cancel := context.WithTimeout(r.ctx, stopTime)
 	p.stopped = make(chan error, 2)
 	context.AfterFunc(ctx, func() { p.stopped <- ctx.Err() })

@@ -43,12 +43,15 @@ func symptoms() (all []symptom) {
 	}
 	kinds(byDraw, ofTheDraw)
 	kinds(byOutage, ofAnOutage)
+	kinds(byPeerOutage, ofAPeer)
 	kinds(byCrash, ofACrash)
 	kinds(byCrash|byFullDisk, `partitions are in no log directory; partitions are in no log directory and begin empty;
 		partitions without another replica are in no log directory`)
 	kinds(byCrash|byLoss, `removing a segment from the log: records before it are missing;
 		copy of a partition is set aside`)
-	kinds(byStall, `broker N has a slow disk`)
+	kinds(byStall, `broker N has a slow disk; this broker lacks CPU and slows its clients down`)
+	kinds(byStall|byDiskError|byFullDisk, `broker N cannot store records;
+		this broker's session has ended during a fault of its disk`)
 	kinds(byDiskError|byFullDisk, ofFailedWrites)
 	kinds(byDiskError, `sync failed`)
 	// A short write tears a snapshot, also in a clean stop. A failed read ends a rebuild that has removed the indexes.
@@ -72,13 +75,16 @@ const (
 		a request may have dropped unfinished records;
 		delayed records may go to other partitions of the target than other records with their keys`
 
-	ofAnOutage = `broker does not respond to heartbeats; broker is down; broker responds, but cannot reach this one;
-		cannot reach the broker; broker did not answer; broker failed with partitions; broker refused a change;
+	// No third node has a part in these.
+	ofAPeer = `broker does not respond to heartbeats; broker is down; broker responds, but cannot reach this one;
+		cannot reach the broker; broker cannot store records; broker cannot use its replicas of partitions;
+		a broker is gone; ending the session of a node; cannot fetch from the leader`
+
+	ofAnOutage = `broker did not answer; broker failed with partitions; broker refused a change;
 		broker refuses what the controller says; broker cannot do what the controller says of a partition;
-		broker N cannot store records; broker cannot store records; broker N keeps pausing;
-		broker cannot use its replicas of partitions; connection ended; this broker is cut off from its cluster;
-		this broker closes the connections of clients; this broker's session has ended during a fault of its disk;
-		this broker lacks CPU and slows its clients down; the metadata session has ended; ending the session of a node;
+		broker does not say where its logs end; broker N keeps pausing; connection ended;
+		this broker is cut off from its cluster; this broker closes the connections of clients;
+		the metadata session has ended;
 		metadata cannot be changed; changes of the cluster cannot be followed;
 		changes of the metadata cannot be noted in the log directories; cannot join the cluster yet;
 		handing over the quorum's leadership;
@@ -88,8 +94,8 @@ const (
 		controlled shutdown continues; controlled shutdown of a broker is refused;
 		leaders move although records that were acknowledged with acks=N may not be replicated yet;
 		the stop was not clean; follower is removed from the ISR; the ISR cannot be changed;
-		in-sync replicas are not changed; the eligible leader replicas cannot be checked; cannot fetch from the leader;
-		cannot replicate the partition; partition is offline; a broker is gone;
+		in-sync replicas are not changed; the eligible leader replicas cannot be checked;
+		cannot replicate the partition; partition is offline;
 		replicas of a broker that is gone cannot be rebuilt; no coordinator;
 		state of a coordinator could not be loaded; a coordinator's partition cannot be pruned;
 		group could not be stored; share coordinator is not available; share state could not be stored;

@@ -107,6 +107,12 @@ func (r *run) causesOn(node string) cause {
 	return causes
 }
 
+// hasOutage reports whether a fault or a stop of that very node still has an effect.
+func (r *run) hasOutage(node string) bool {
+	isOutage := func(i *incident) bool { return i.concerns(node) && i.causes&(byOutage|byDamage) != 0 && i.isPresent() }
+	return r.wasFull(node) || r.incidents.find(isOutage) != nil
+}
+
 // wasFull reports whether a disk of a subject of space has lately been full. A replica that catches up can
 // fill one before its broker has removed what is waiting. The writers judge whether that may stop them.
 func (r *run) wasFull(subject string) bool {
@@ -185,6 +191,11 @@ func (r *run) isSymptom(w warning, afterLoss bool) bool {
 	}
 	if w.is("segment is damaged", "replica is damaged", leavesTheISR) {
 		return false // whatever its error is, only damage explains it
+	}
+	isOfPeer := func(s symptom) bool { return s.causes == byPeerOutage && w.is(s.kind) }
+	if i := slices.IndexFunc(r.symptoms, isOfPeer); i >= 0 {
+		peer := "node" + cmp.Or(w["broker"], w["leader"], w["node"])
+		return r.journal.excuses(r.symptoms[i].excuse(), here&byDNS != 0 || r.hasOutage(w["on"]) || r.hasOutage(peer))
 	}
 	for _, s := range r.symptoms {
 		// An error can have come from another node.
@@ -340,12 +351,9 @@ func (r *run) mayLackRemoteMetadata(reader string) bool {
 			needed = append(needed, name.(string))
 		}
 	}
-	outages := r.incidents.find(func(i *incident) bool {
-		// A node that has lost its disk had the replica when its incident began.
-		isNeeded := slices.ContainsFunc(needed, i.concerns) || slices.ContainsFunc(i.replicas, isMetadata)
-		return isNeeded && i.causes&byOutage != 0 && i.isPresent()
-	})
-	return outages != nil || slices.ContainsFunc(needed, r.wasFull)
+	// A node that has lost its disk had the replica when its incident began.
+	hadReplica := func(i *incident) bool { return slices.ContainsFunc(i.replicas, isMetadata) && i.isPresent() }
+	return slices.ContainsFunc(needed, r.hasOutage) || r.incidents.find(hadReplica) != nil
 }
 
 // symptom is a kind of warning that some causes explain, or an error that they explain in a warning of any kind.

@@ -42,6 +42,7 @@ func TestAWarningNeedsItsCauseOnItsNode(t *testing.T) {
 		truncates = `msg="truncating committed records that the leader lacks" on=node1 partition=`
 		snapshot  = `msg="producer snapshot is not usable, the batches are read instead" on=node1`
 		waiting   = `msg="waiting records were deleted, and are not delivered" on=node1 topic=a partition=0`
+		down      = `msg="broker is down" on=node1 broker=`
 		scrubbed  = `msg="objects in the remote store cannot be checked" on=node1 error=`
 	)
 	lacks := `msg="replica is damaged and leaves the ISR" on=node1 partition=b-0 error=` +
@@ -74,6 +75,11 @@ func TestAWarningNeedsItsCauseOnItsNode(t *testing.T) {
 		{"a word of a kind", `msg="the backup is on fire" on=node1`, []incident{{causes: byStore | byLoss}}, false},
 		{"a part of a clause", `msg="broker is down for good" on=node1`, []incident{{causes: byOutage}}, false},
 		{"a whole clause", `msg="broker is down, for good" on=node1`, []incident{{causes: byOutage}}, true},
+		{"the outage of the node that it names", down + "2", []incident{other}, true},
+		{"the outage of the node that warns", down + "2", []incident{crash}, true},
+		{"the outage of a third node", down + "3", []incident{other}, false},
+		{"the same with an error", down + `3 error="connection refused"`, []incident{other}, false},
+		{"the disk of another node", `msg="broker 1 cannot store records" on=node1`, []incident{other}, false},
 		{"a trim of its topic", waiting, []incident{{causes: byTrim, topic: "a"}}, true},
 		{"a trim of another topic", waiting, []incident{{causes: byTrim, topic: "b"}}, false},
 		{"a trim in an earlier round", waiting, []incident{{causes: byTrim, topic: "a", healed: healed.healed}}, false},
