@@ -19,6 +19,7 @@ const (
 	deliverAfter    = topickey.DeliverAfterMs
 	flushMessages   = "flush.messages"
 	minISR          = "min.insync.replicas"
+	preallocate     = "preallocate"
 	retentionBytes  = "retention.bytes"
 	retentionMs     = "retention.ms"
 	segmentBytes    = "segment.bytes"
@@ -188,7 +189,7 @@ func topicKeys() []drawnKey {
 		{"segment.index.bytes", seldom, "4 64", nil},
 		{"segment.jitter.ms", seldom, "1 4000", nil},
 		{"index.interval.bytes", seldom, "0 1 1048576", nil},
-		{"preallocate", seldom, "true", nil},
+		{preallocate, seldom, "true", isNeverRestored},
 		{"compression.type", seldom, "uncompressed gzip snappy lz4 zstd", nil},
 		{topickey.KeyIndex, seldom, "true", nil},
 		{topickey.BackupEnable, seldom, "false", mayLackBackup},

@@ -1,7 +1,6 @@
 package simulation
 
 import (
-	"maps"
 	"math/rand/v2"
 	"slices"
 	"time"
@@ -40,7 +39,9 @@ func canRestore(d *draw) bool {
 	return d.backup && d.logDirs == 1 && !d.isTight() && !slices.ContainsFunc(undone, d.has)
 }
 
-func mayLackBackup(d *draw) bool { return d.backup && d.disaster != lostDisks }
+func isNeverRestored(d *draw) bool { return d.disaster != lostDisks }
+
+func mayLackBackup(d *draw) bool { return d.backup && isNeverRestored(d) }
 
 // drawDisaster adds a round with a disaster to half of the setups that allow one, and keeps a copy of each topic
 // beyond its reach. If faults are pinned, it takes the disaster among them.
@@ -57,9 +58,11 @@ func (d *draw) drawDisaster(random *rand.Rand, pinned []string) {
 	// It replaces a round, so that the run costs no more.
 	d.rounds[1+random.IntN(len(d.rounds)-1)].steps = []step{only}
 	for i, t := range d.topics {
-		maps.DeleteFunc(t.settings, func(key, _ string) bool { return key == topickey.BackupEnable })
+		delete(t.settings, topickey.BackupEnable)
 		if d.disaster == lostMajority {
 			d.topics[i].replicas = replicationFactor
+		} else {
+			delete(t.settings, preallocate) // a restore writes real files, so each segment would fill a GiB of memory
 		}
 	}
 }
