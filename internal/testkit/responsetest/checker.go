@@ -27,10 +27,10 @@ type Checker struct {
 	forgotten tick // requests up to here belong to a history that has ended
 	topics    map[string]*topic
 	names     map[topicID]string
-	compacted map[string]bool     // by the name in CreateTopics
-	minISR    map[string]int      // the same
-	separated map[int32]moment    // since when
-	stalled   map[int32]time.Time // since when
+	compacted map[string]bool  // by the name in CreateTopics
+	minISR    map[string]int   // the same
+	separated map[int32]moment // since when
+	stalled   map[int32]moment // since when
 	damaged   map[replicaName]bool
 	// hasTransactions says that a client has sent a transactional batch, and forgotTransactions that Forget has dropped
 	// to which partitions. Such a transaction may still be open.
@@ -71,7 +71,7 @@ type exchange struct {
 // New returns a checker that knows nothing yet. It logs the first breaches of each rule when they happen.
 func New(logf func(format string, args ...any)) *Checker {
 	c := &Checker{
-		logf: logf, compacted: map[string]bool{}, separated: map[int32]moment{}, stalled: map[int32]time.Time{},
+		logf: logf, compacted: map[string]bool{}, separated: map[int32]moment{}, stalled: map[int32]moment{},
 		minISR: map[string]int{}, damaged: map[replicaName]bool{}, breaches: map[Rule]int{}, examples: map[Rule][]string{},
 	}
 	c.Forget()
@@ -105,8 +105,20 @@ func (c *Checker) Separate(nodes ...int32) {
 func (c *Checker) Stall(node int32) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
+	c.now++
 	if _, already := c.stalled[node]; !already {
-		c.stalled[node] = time.Now()
+		c.stalled[node] = moment{c.now, time.Now()}
+	}
+}
+
+// Abandon declares that the other nodes of a stalled one stop. It can then send its clients nowhere and serves them
+// itself, although it may have applied no election since its stall.
+func (c *Checker) Abandon(node int32) {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	since, isStalled := c.stalled[node]
+	if earlier, isSeparated := c.separated[node]; isStalled && (!isSeparated || since.tick < earlier.tick) {
+		c.separated[node] = since
 	}
 }
 
@@ -179,8 +191,8 @@ func (c *Checker) request(from *conn, req kmsg.Request) *exchange {
 		x.horizon = since
 	}
 	x.metadataHorizon = x.horizon.time
-	if since, ok := c.stalled[from.node]; ok && since.Before(x.metadataHorizon) {
-		x.metadataHorizon = since
+	if since, ok := c.stalled[from.node]; ok && since.time.Before(x.metadataHorizon) {
+		x.metadataHorizon = since.time
 	}
 	switch req := req.(type) {
 	case *kmsg.SASLHandshakeRequest:
