@@ -396,7 +396,11 @@ func (r *run) beginPowerCut(n *node) func() {
 	return r.starting(n)
 }
 
+// beginBlackout can come in the middle of the creation of a partition, which takes a few syncs.
 func (r *run) beginBlackout(*node) func() {
+	if !r.draw.standard && len(r.live) > 0 && r.random.IntN(2) == 0 {
+		r.addPartitionWithin(pick(r.random, r.live), r.between(maxSyncTime, 5*maxSyncTime))
+	}
 	r.cutPower(r.nodes...)
 	return r.startingInTurn(r.nodes)
 }

@@ -87,10 +87,14 @@ func (r *run) look() (*kmsg.MetadataResponse, error) {
 
 // attempt sends a request once, logs the outcome, and reports whether it has succeeded. n is nil if no node runs.
 func attempt[R kmsg.Response](r *run, n *node, req kmsg.Request, code func(R) int16) bool {
+	return attemptWithin(r, operatorTimeout, n, req, code)
+}
+
+func attemptWithin[R kmsg.Response](r *run, timeout time.Duration, n *node, req kmsg.Request, code func(R) int16) bool {
 	if n == nil {
 		return false
 	}
-	resp, err := ask[R](r.ctx, r.admin, n.id, operatorTimeout, req)
+	resp, err := ask[R](r.ctx, r.admin, n.id, timeout, req)
 	if err == nil {
 		err = refusal(n.id, code(resp))
 	}
@@ -202,12 +206,14 @@ func (r *run) checkUnknown(topic string) error {
 	return nil
 }
 
-func (r *run) addPartition(t *drawnTopic) {
+func (r *run) addPartition(t *drawnTopic) { r.addPartitionWithin(t, operatorTimeout) }
+
+func (r *run) addPartitionWithin(t *drawnTopic, timeout time.Duration) {
 	t.wantedPartitions++
 	r.journal.printf("give %s %d partitions", t.name, t.wantedPartitions)
 	req := kafkatest.CreatePartitionsRequest(t.name, t.wantedPartitions)
 	code := func(resp *kmsg.CreatePartitionsResponse) int16 { return resp.Topics[0].ErrorCode }
-	if attempt(r, r.runningNode(), req, code) {
+	if attemptWithin(r, timeout, r.runningNode(), req, code) {
 		r.startWriters(t)
 		return
 	}
@@ -345,15 +351,14 @@ func (r *run) electForOffline(all bool) {
 	}
 }
 
-// wasNeverCreated reports whether a node lacks a replica that it was given while its disk was faulty, and has crashed.
+// wasNeverCreated reports whether a node that has stalled and crashed lacks a partition without an acknowledged record.
 // Its broker cannot tell that from a log that it has lost.
 func (r *run) wasNeverCreated(id int32, h *history) bool {
-	name, partition := hostName(id), h.partition.String()
-	faults := r.incidents.find(func(i *incident) bool {
-		isFaulty := i.injected && i.node == name && i.causes&(byStall|byDiskError|byFullDisk) != 0
-		return isFaulty && i.isOpen() && !slices.Contains(i.replicas, partition)
-	})
-	return faults != nil && r.causesOn(name)&byCrash != 0 && !r.hasDirectory(name, partition)
+	causes := r.causesOn(hostName(id))
+	hasStalledAndCrashed := causes&byStall != 0 && causes&byCrash != 0
+	h.mu.Lock()
+	defer h.mu.Unlock()
+	return hasStalledAndCrashed && len(h.byOffset) == 0 && !r.hasDirectory(hostName(id), h.partition.String())
 }
 
 // restartConsumers has the groups go on from their stored offsets, and the other readers begin again.
