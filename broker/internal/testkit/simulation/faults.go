@@ -406,10 +406,11 @@ func (r *run) beginBlackout(*node) func() {
 }
 
 func (r *run) beginPowerCutInJob(n *node) func() {
-	d, host := n.disk, n.process.host
+	d, p := n.disk, n.process
 	d.fuse.arm(1+r.random.IntN(oneOf(r.random, 5, 20, 80)), r.fork(), func(op faultfs.Op) {
 		r.journal.printf("the power of %s is cut before %s", n.name(), op)
-		host.PowerOff()
+		p.host.PowerOff()
+		p.ended.Store(true) // without power it logs nothing, and reaches no store
 	})
 	return func() {
 		if d.fuse.disarm() != nil && n.disk == d {
