@@ -50,8 +50,8 @@ func (s *Set) EndAtLastStop(tp TopicPartition) (end int64, known bool) {
 	return end, known && s.WasClean()
 }
 
-// HadAtStart reports whether OpenSet has found a partition, or a record that a directory should have it. A partition
-// has such a record from its first checkpoint on.
+// HadAtStart reports whether OpenSet has found a partition, or its entry in a manifest. Create writes that entry, and
+// the next checkpoint syncs it.
 func (s *Set) HadAtStart(tp TopicPartition) bool {
 	return slices.ContainsFunc(s.live(), func(d *Dir) bool {
 		_, found := slices.BinarySearchFunc(d.loaded, tp, compareNames)

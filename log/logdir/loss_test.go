@@ -50,3 +50,42 @@ func TestOnlyAVanishedLogHasAFormerEnd(t *testing.T) {
 	}
 	must(t, s.Close())
 }
+
+// A start can end before its broker has stored that the replica is lost.
+func TestVanishedReplicaIsRememberedUntilItHasANewLog(t *testing.T) {
+	vanished, never := TopicPartition{Topic: "vanished"}, TopicPartition{Topic: "never"}
+	disk := crashfs.New()
+	o := SetOptions{
+		Options: Options{FS: disk, BrokerID: 1, Replicated: func(TopicPartition) bool { return true }},
+		Dirs:    []string{"/logs"}, Expected: func() []TopicPartition { return nil },
+	}
+	s := mustOpenSet(t, o)
+	spec := Spec{TopicPartition: vanished, TopicID: [16]byte{1}}
+	made, err := s.Create(spec)
+	must(t, err)
+	appendOne(t, made[0].Log())
+	must(t, s.Close())
+	must(t, disk.RemoveAll(made[0].Dir()))
+
+	for start := range 3 {
+		s = mustOpenSet(t, o)
+		if !s.HadAtStart(vanished) || s.HadAtStart(never) {
+			t.Errorf("start %d has had the vanished log: %t, and one that never existed: %t",
+				start, s.HadAtStart(vanished), s.HadAtStart(never))
+		}
+		if _, known := s.EndAtLastStop(vanished); known != (start == 0) {
+			t.Errorf("start %d knows where the log ended at the last stop: %t", start, known)
+		}
+		must(t, s.Close())
+	}
+
+	s = mustOpenSet(t, o)
+	_, err = s.Create(spec)
+	must(t, err)
+	must(t, s.Delete(vanished))
+	must(t, s.Close())
+	if s = mustOpenSet(t, o); s.HadAtStart(vanished) {
+		t.Error("a log that was deleted is remembered")
+	}
+	must(t, s.Close())
+}

@@ -247,16 +247,27 @@ func (s *Set) replaceVanished() error {
 	return nil
 }
 
-// dropAbsent forgets the partitions that are elsewhere, or that replaceVanished has not wanted back.
+// dropAbsent forgets the partitions that are elsewhere, or that replaceVanished has not wanted back. Of a replica that
+// is nowhere it keeps the topic id, so that no later start takes it for one that was never created.
 func (s *Set) dropAbsent() {
 	if s.opts.Expected == nil || s.Offline() != nil {
 		return
 	}
-	for _, d := range s.live() {
+	live := s.live()
+	for _, d := range live {
 		d.checkpoints.Lock()
-		for key := range d.manifest.All() {
-			if _, ok := d.Get(TopicPartition(key)); !ok {
-				d.dropContents(TopicPartition(key))
+		for key, e := range d.manifest.All() {
+			tp := TopicPartition(key)
+			has := func(dir *Dir) bool {
+				_, found := dir.Get(tp)
+				return found
+			}
+			switch {
+			case has(d):
+			case !slices.ContainsFunc(live, has) && d.opts.Replicated != nil && d.opts.Replicated(tp):
+				d.manifest.Set(key, manifest.Entry{TopicID: e.TopicID, Offsets: e.Offsets})
+			default:
+				d.dropContents(tp)
 			}
 		}
 		d.checkpoints.Unlock()

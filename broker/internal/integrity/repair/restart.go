@@ -84,8 +84,8 @@ func (r *Repairer) Prepare(ctx context.Context) error {
 // then compared with the others as after any crash. If they left the ISR, a crash of all brokers would leave nobody
 // to elect.
 //
-// The last electable replica gets none. An earlier start may have found its log lost, and has not kept that evidence.
-// Any other would have stopped being electable then.
+// The last electable replica gets none, because an earlier start may have found its disk replaced, which no later one
+// can see. Any other replica stops being electable before a start takes a new disk into its run.
 func (r *Repairer) finishCreations(replicas []local) {
 	if !r.runs.sameDirectories || r.catalog.MayLackTopics() {
 		return // the logs may be on another disk, or have moved away since this metadata was current
@@ -103,7 +103,7 @@ func (r *Repairer) finishCreations(replicas []local) {
 	if len(specs) == 0 {
 		return
 	}
-	// The logs that cannot be created stay missing. The replica manager tries again, and reports the error.
+	// After an error they are all still missing, and leave their ISRs. The replica manager tries again, and reports it.
 	_, _ = r.config.Dirs.Create(specs...)
 	for _, one := range unfinished {
 		*one = r.examine(one.id, one.faulty.topicID, one.state)

@@ -53,6 +53,7 @@ func symptoms() (all []symptom) {
 	kinds(byStall|byDiskError|byFullDisk, `broker N cannot store records;
 		this broker's session has ended during a fault of its disk`)
 	kinds(byDiskError|byFullDisk, ofFailedWrites)
+	kinds(byCrash|byDiskError|byFullDisk, `topic id cannot be read`)
 	kinds(byDiskError, `sync failed`)
 	// A short write tears a snapshot, also in a clean stop. A failed read ends a rebuild that has removed the indexes.
 	kinds(byCrash|byDiskError, `producer snapshot is not usable; rebuilding the indexes of a segment`)
@@ -128,8 +129,7 @@ const (
 
 	// A broker removes a manifest that it cannot write. Its next start then has no proof of the log starts.
 	ofFailedWrites = `the manifest is not used; a log start that has no checksum hides records;
-		segments below a log start that has no checksum are renamed; log is offline after a storage failure;
-		topic id cannot be read`
+		segments below a log start that has no checksum are renamed; log is offline after a storage failure`
 
 	ofAFullDisk = `almost no space left on the disk; half of the disk's reserve is used;
 		the disk is above gregor.disk.delete.percent; partition is not moved`
