@@ -1,12 +1,14 @@
 package logdir
 
 import (
+	"errors"
 	"fmt"
 	"path/filepath"
 	"slices"
 
 	"gregor/log"
 	"gregor/log/atomicfile"
+	"gregor/log/internal/manifest"
 	"gregor/log/vfs"
 )
 
@@ -51,11 +53,12 @@ func (s *Set) EndAtLastStop(tp TopicPartition) (end int64, known bool) {
 }
 
 // HadAtStart reports whether OpenSet has found a partition, or its entry in a manifest. Create writes that entry, and
-// the next checkpoint syncs it.
+// the next checkpoint syncs it. A directory whose manifest is lost or outdated may have had any partition.
 func (s *Set) HadAtStart(tp TopicPartition) bool {
 	return slices.ContainsFunc(s.live(), func(d *Dir) bool {
 		_, found := slices.BinarySearchFunc(d.loaded, tp, compareNames)
-		return found || d.vanished[tp]
+		isUnsure := !d.manifest.Trusted() && !errors.Is(d.manifest.Doubt(), manifest.ErrNone)
+		return found || d.vanished[tp] || isUnsure
 	})
 }
 

@@ -89,3 +89,21 @@ func TestVanishedReplicaIsRememberedUntilItHasANewLog(t *testing.T) {
 	}
 	must(t, s.Close())
 }
+
+func TestDirectoryThatHasLostItsManifestMayHaveHadAnyLog(t *testing.T) {
+	disk := crashfs.New()
+	o := SetOptions{Options: Options{FS: disk, BrokerID: 1}, Dirs: []string{"/logs"}}
+	s := mustOpenSet(t, o)
+	if s.HadAtStart(TopicPartition{Topic: "t"}) {
+		t.Error("a new directory has had a log")
+	}
+	made, err := s.Create(Spec{TopicPartition: TopicPartition{Topic: "t"}})
+	must(t, err)
+	must(t, s.Close())
+	must(t, disk.RemoveAll(made[0].Dir()))
+	must(t, disk.Remove("/logs/gregor-manifest"))
+	if s = mustOpenSet(t, o); !s.HadAtStart(made[0].ID()) {
+		t.Error("the removed log passes for one that never existed")
+	}
+	must(t, s.Close())
+}
