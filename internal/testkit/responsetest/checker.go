@@ -111,8 +111,8 @@ func (c *Checker) Stall(node int32) {
 	}
 }
 
-// Abandon declares that the other nodes of a stalled one stop. It can then send its clients nowhere and serves them
-// itself, although it may have applied no election since its stall.
+// Abandon declares that all other nodes stop. If a node has stalled, it then counts as separated since that moment: it
+// can send its clients nowhere and serves them itself, although it may have missed an election.
 func (c *Checker) Abandon(node int32) {
 	c.mu.Lock()
 	defer c.mu.Unlock()

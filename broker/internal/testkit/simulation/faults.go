@@ -356,8 +356,8 @@ func (r *run) stopOrKill(n *node) {
 // beginRestartOfAll stops all nodes at once, or one after the other, before it starts the first again.
 func (r *run) beginRestartOfAll(*node) func() {
 	running := slices.DeleteFunc(slices.Clone(r.nodes), func(n *node) bool { return n.process == nil })
-	for _, f := range r.active {
-		r.responses.Abandon(f.victim.id)
+	for _, n := range running {
+		r.responses.Abandon(n.id)
 	}
 	if r.random.IntN(2) == 0 {
 		for _, n := range running {

@@ -351,14 +351,19 @@ func (r *run) electForOffline(all bool) {
 	}
 }
 
-// wasNeverCreated reports whether a node that has stalled and crashed lacks a partition without an acknowledged record.
-// Its broker cannot tell that from a log that it has lost.
+// wasNeverCreated reports whether a node has crashed, and lacks a partition that it was given after a stall had begun
+// and that has acknowledged nothing. Its broker cannot tell that from a log that it has lost.
 func (r *run) wasNeverCreated(id int32, h *history) bool {
-	causes := r.causesOn(hostName(id))
-	hasStalledAndCrashed := causes&byStall != 0 && causes&byCrash != 0
+	name, partition := hostName(id), h.partition.String()
+	stalls := r.incidents.find(func(i *incident) bool {
+		return i.node == name && i.causes&byStall != 0 && i.isOpen() && !slices.Contains(i.replicas, partition)
+	})
+	if stalls == nil || r.causesOn(name)&byCrash == 0 || r.hasDirectory(name, partition) {
+		return false
+	}
 	h.mu.Lock()
 	defer h.mu.Unlock()
-	return hasStalledAndCrashed && len(h.byOffset) == 0 && !r.hasDirectory(hostName(id), h.partition.String())
+	return len(h.byOffset) == 0
 }
 
 // restartConsumers has the groups go on from their stored offsets, and the other readers begin again.

@@ -43,7 +43,8 @@ func symptoms() (all []symptom) {
 	}
 	kinds(byDraw, ofTheDraw)
 	kinds(byOutage, ofAnOutage)
-	kinds(byPeerOutage, ofAPeer)
+	kinds(byPeerOutage|byDNS, ofAPeer)
+	kinds(byPeerOutage|byDamage, `broker cannot store records; broker cannot use its replicas of partitions`)
 	kinds(byCrash, ofACrash)
 	kinds(byCrash|byFullDisk, `partitions are in no log directory; partitions are in no log directory and begin empty;
 		partitions without another replica are in no log directory`)
@@ -78,8 +79,7 @@ const (
 
 	// No third node has a part in these.
 	ofAPeer = `broker does not respond to heartbeats; broker is down; broker responds, but cannot reach this one;
-		cannot reach the broker; broker cannot store records; broker cannot use its replicas of partitions;
-		a broker is gone; ending the session of a node; cannot fetch from the leader`
+		cannot reach the broker; a broker is gone; ending the session of a node; cannot fetch from the leader`
 
 	ofAnOutage = `broker did not answer; broker failed with partitions; broker refused a change;
 		broker refuses what the controller says; broker cannot do what the controller says of a partition;

@@ -107,9 +107,9 @@ func (r *run) causesOn(node string) cause {
 	return causes
 }
 
-// hasOutage reports whether a fault or a stop of that very node still has an effect.
+// hasOutage reports whether a fault or a stop of a node, or of the whole cluster, still has an effect.
 func (r *run) hasOutage(node string) bool {
-	isOutage := func(i *incident) bool { return i.concerns(node) && i.causes&(byOutage|byDamage) != 0 && i.isPresent() }
+	isOutage := func(i *incident) bool { return i.concerns(node) && i.causes&byOutage != 0 && i.isPresent() }
 	return r.wasFull(node) || r.incidents.find(isOutage) != nil
 }
 
@@ -192,10 +192,11 @@ func (r *run) isSymptom(w warning, afterLoss bool) bool {
 	if w.is("segment is damaged", "replica is damaged", leavesTheISR) {
 		return false // whatever its error is, only damage explains it
 	}
-	isOfPeer := func(s symptom) bool { return s.causes == byPeerOutage && w.is(s.kind) }
+	isOfPeer := func(s symptom) bool { return s.causes&byPeerOutage != 0 && w.is(s.kind) }
 	if i := slices.IndexFunc(r.symptoms, isOfPeer); i >= 0 {
-		peer := "node" + cmp.Or(w["broker"], w["leader"], w["node"])
-		return r.journal.excuses(r.symptoms[i].excuse(), here&byDNS != 0 || r.hasOutage(w["on"]) || r.hasOutage(peer))
+		s, peer := r.symptoms[i], "node"+cmp.Or(w["broker"], w["leader"], w["node"])
+		hasCause := r.hasOutage(w["on"]) || r.hasOutage(peer) || s.causes&r.causesOn(peer) != 0
+		return r.journal.excuses(s.excuse(), hasCause)
 	}
 	for _, s := range r.symptoms {
 		// An error can have come from another node.
@@ -352,7 +353,9 @@ func (r *run) mayLackRemoteMetadata(reader string) bool {
 		}
 	}
 	// A node that has lost its disk had the replica when its incident began.
-	hadReplica := func(i *incident) bool { return slices.ContainsFunc(i.replicas, isMetadata) && i.isPresent() }
+	hadReplica := func(i *incident) bool {
+		return slices.ContainsFunc(i.replicas, isMetadata) && i.causes&byOutage != 0 && i.isPresent()
+	}
 	return slices.ContainsFunc(needed, r.hasOutage) || r.incidents.find(hadReplica) != nil
 }
 
