@@ -16,6 +16,9 @@ import (
 	"gregor/log/vfs"
 )
 
+// ErrNeedsStart ends the error of a log that was opened again, and has a loss that only a start can act on.
+var ErrNeedsStart = errors.New("restart the broker")
+
 // A full disk, a lack of file handles or a missing permission can stop a change of several files halfway, or fail a
 // sync. The log is then offline, and its files are as a crash would leave them, so opening it again puts them in order.
 
@@ -150,12 +153,12 @@ func (d *Dir) reopen(old *Partition) bool {
 	}
 	if l := p.Log(); l != nil {
 		if missing := p.MissingRecords(); missing > 0 { // only a start can keep such a replica from being elected
-			p.err = fmt.Errorf("log %s lacks %d committed records; restart the broker", p.dir, missing)
+			p.err = fmt.Errorf("log %s lacks %d committed records; %w", p.dir, missing, ErrNeedsStart)
 		} else if len(l.Losses()) > 0 && o.Replicated && d.opts.Replicated(p.id) {
-			p.err = fmt.Errorf("log %s: %s; restart the broker", p.dir, log.DescribeLosses(l.Losses()))
+			p.err = fmt.Errorf("log %s: %s; %w", p.dir, log.DescribeLosses(l.Losses()), ErrNeedsStart)
 		} else if retry.rewrite && l.EndOffset() < retry.keep { // only a start begins a new leader epoch
-			p.err = fmt.Errorf("log %s has lost %d records that were acknowledged without a sync; restart the broker",
-				p.dir, retry.keep-l.EndOffset())
+			p.err = fmt.Errorf("log %s has lost %d records that were acknowledged without a sync; %w",
+				p.dir, retry.keep-l.EndOffset(), ErrNeedsStart)
 		} else if retry.cut {
 			p.err = l.TruncateTo(max(retry.keep, l.LocalStart()))
 		}

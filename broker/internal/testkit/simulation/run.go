@@ -178,7 +178,7 @@ type run struct {
 	// setAsideAt has when each node has last set records aside, and when each replica was set aside as a whole.
 	setAsideAt  sync.Map
 	lossReports sync.Map // has the reports of lost records that have been judged
-	// haltedAt has when a full disk has last made a node ask for a restart, by its name.
+	// haltedAt has when each node has last asked for a restart, by its name.
 	haltedAt sync.Map
 	// earlyWarnings has each earlyWarning of this round as a key.
 	earlyWarnings sync.Map

@@ -170,7 +170,8 @@ func (r *run) actOn(w warning) {
 		"directory has the name of a deleted topic but no topic id", "removing a segment from the log",
 		"segments below a log start that has no checksum are renamed"):
 		r.setAsideAt.Store(w["on"], time.Now())
-	case w.is("this node serves nothing") && w.failsWith(syscall.ENOSPC):
+	case w.is("this node serves nothing") && w.failsWith(syscall.ENOSPC),
+		w.is("partition is offline: its log cannot be opened") && w.failsWith(logdir.ErrNeedsStart):
 		r.haltedAt.Store(w["on"], time.Now())
 	case w.is("partition is offline: its log cannot be opened") && w.failsWith(syscall.ENOSPC):
 		r.recoveryLacksRoom.Store(true)
@@ -307,8 +308,8 @@ func (r *run) isFirstStartWithout(w warning) bool {
 	return wasSetAside && !r.hasStartedSince(w["on"], setAsideAt.(time.Time))
 }
 
-// awaitsRestart reports whether a node has halted on a full disk, and has not started since. It does so if raft has
-// removed entries from its log and cannot store their replacements.
+// awaitsRestart reports whether a node has asked for a restart, and has not started since. It does so if raft has removed
+// entries from its log and cannot store their replacements, or if a log that a full disk has kept closed has a loss.
 func (r *run) awaitsRestart(n *node) bool {
 	haltedAt, hasHalted := r.haltedAt.LoadAndDelete(n.name())
 	return hasHalted && !r.hasStartedSince(n.name(), haltedAt.(time.Time))
