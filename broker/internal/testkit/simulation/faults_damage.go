@@ -3,6 +3,7 @@ package simulation
 import (
 	"errors"
 	"os"
+	"path/filepath"
 	"slices"
 	"strconv"
 	"time"
@@ -44,7 +45,11 @@ func (r *run) expectScrubbing() { r.scrubbedAt = time.Now().Add(2 * scrubInterva
 
 func (r *run) beginFlippedBit(n *node) func() {
 	r.expectScrubbing()
-	segments := slices.DeleteFunc(r.files(n), func(f storedFile) bool { return f.kind() != ".log" || len(f.content) == 0 })
+	segments := slices.DeleteFunc(r.files(n), func(f storedFile) bool {
+		// Each replica deletes early by its own disk, so this one may have the only copy.
+		mayBeOnlyCopy := r.watermarks.mayDelete(filepath.Base(filepath.Dir(f.path)), time.Time{})
+		return f.kind() != ".log" || len(f.content) == 0 || mayBeOnlyCopy
+	})
 	if len(segments) > 0 {
 		r.flipBitIn(pick(r.random, segments), n)
 	}
