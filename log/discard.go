@@ -27,6 +27,11 @@ func (l *Log) AdvanceStart(offset int64) error {
 func (l *Log) MoveStart(offset int64) error {
 	l.mu.Lock()
 	defer l.mu.Unlock()
+	return l.moveStart(offset)
+}
+
+// moveStart is MoveStart for a caller that holds Log.mu.
+func (l *Log) moveStart(offset int64) error {
 	if err := l.writable(); err != nil {
 		return err
 	}

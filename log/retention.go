@@ -27,6 +27,7 @@ func (l *Log) Retain(ctx context.Context, r Retention) (due bool, err error) {
 	if err := l.writable(); err != nil {
 		return false, err
 	}
+	truncations := l.truncations.Load()
 	q := l.retentionPass(r)
 	if l.startIn(*q.list) > l.StartOffset() {
 		return l.undeleted(), nil // the older records in the remote store have to expire first
@@ -50,9 +51,20 @@ func (l *Log) Retain(ctx context.Context, r Retention) (due bool, err error) {
 		if invariants.Enabled {
 			q.assertRetention(start)
 		}
-		err = l.MoveStart(start)
+		err = l.moveStartUnlessTruncated(start, truncations)
 	}
 	return err == nil, cmp.Or(err, failure)
+}
+
+// moveStartUnlessTruncated is MoveStart for an offset that was chosen when the log had had that many truncations. After
+// another one, it may lie beyond the log end or among new records, so the next pass chooses again.
+func (l *Log) moveStartUnlessTruncated(offset, truncations int64) error {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	if l.truncations.Load() != truncations {
+		return nil
+	}
+	return l.moveStart(offset)
 }
 
 // Retention limits how much of a log is kept when cleanup.policy includes delete. -1 means no limit.

@@ -362,3 +362,37 @@ func TestRecordAppendedDuringRetentionIsNotInTheFuture(t *testing.T) {
 		t.Errorf("verdict %q, error %v", f.Verdict, err)
 	}
 }
+
+// interrupting calls do when its Err is first called.
+type interrupting struct {
+	context.Context
+	do func()
+}
+
+func (c *interrupting) Err() error {
+	if do := c.do; do != nil {
+		c.do = nil
+		do()
+	}
+	return nil
+}
+
+func TestRetentionForgetsWhatItDecidedBeforeATruncation(t *testing.T) {
+	const now = 1_700_000_000_000 // that of newClock
+	for _, appended := range []int{0, 4} {
+		l := stamped(t, options(newFS(t)), now-1000, now)
+		truncating := &interrupting{t.Context(), func() {
+			must(t, l.TruncateTo(1))
+			for range appended {
+				mustAppend(t, l, batchOf(t, 1, 225, now, batch.Options{}))
+			}
+			must(t, l.Flush())
+		}}
+		_, err := l.Retain(truncating, Retention{Ms: 100, Bytes: -1})
+		if err != nil || l.EndOffset() != int64(1+appended) || l.StartOffset() != 0 {
+			t.Errorf("with %d new records, the log has the offsets %d to %d, and the error is %v",
+				appended, l.StartOffset(), l.EndOffset(), err)
+		}
+		must(t, l.Close())
+	}
+}
