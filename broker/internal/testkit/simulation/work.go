@@ -238,7 +238,8 @@ func (r *run) roomBeside(n *node, h *history) int64 {
 	return size - used + passing - size/150 // indexes and the writes meanwhile need room too
 }
 
-// isOwed reports whether the record is still there, and for compaction, whether its copy still fits.
+// isOwed reports whether the record is still there and still due. A copy may no longer fit, and compaction can merge a
+// segment that retention was about to delete with newer ones.
 func (r *run) isOwed(w owedWork) bool {
 	segments, room := w.history.readSegments(w.node, r.latestWrongTime(w.node.name())), r.roomBeside(w.node, w.history)
 	isThere := slices.ContainsFunc(segments, func(s storedSegment) bool {
@@ -246,7 +247,10 @@ func (r *run) isOwed(w owedWork) bool {
 	})
 	w.history.mu.Lock()
 	defer w.history.mu.Unlock()
-	return isThere && (w.job != "compaction" || w.policy.replaced(segments, room) != nil)
+	if w.job == "compaction" {
+		return isThere && w.policy.replaced(segments, room) != nil
+	}
+	return isThere && (!w.policy.compacts || w.policy.expired(segments, false) != nil)
 }
 
 // awaitWork requires that the work which is due now gets done. It gives up a partition only if one of its disks is
