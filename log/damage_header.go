@@ -140,10 +140,23 @@ func (c *headerCheck) overwrite(pos int64, right []byte) error {
 	if err != nil {
 		return &readError{fmt.Errorf("correcting the batch at byte %d: %w", pos, err)}
 	}
-	c.logger.Warn("a damaged batch is corrected, and no record is lost; check the disk", "file", c.segment.path(logExt),
-		"position", pos, "stored", fmt.Sprintf("%x", stored), "corrected", fmt.Sprintf("%x", right))
+	logger := c.logger.With("file", c.segment.path(logExt), "position", pos,
+		"stored", fmt.Sprintf("%x", stored), "corrected", fmt.Sprintf("%x", right))
+	if c.isTorn(pos, stored) {
+		logger.Info("the start of a batch that a power cut has torn is restored")
+	} else {
+		logger.Warn("a damaged batch is corrected, and no record is lost; check the disk")
+	}
 	c.scan.pos, c.scan.have = pos, 0
 	return c.scan.next()
+}
+
+// isTorn reports whether a batch that may not have been synced begins with zeros up to the end of a sector. The disk
+// has then written only its later sectors, which is no fault.
+func (c *headerCheck) isTorn(pos int64, stored []byte) bool {
+	mayBeUnsynced := !c.cleanStop && c.end >= c.recoveryPoint && !c.isBelowSyncPoint(c.segment, pos)
+	inSector := int(sectorSize - pos%sectorSize)
+	return mayBeUnsynced && inSector <= len(stored) && bytes.Count(stored[:inSector], []byte{0}) == inSector
 }
 
 // fromCommitLog returns the prefix that the same batch has in the commit log, or else p.
