@@ -27,7 +27,18 @@ func (l *Log) Retain(ctx context.Context, r Retention) (due bool, err error) {
 	if err := l.writable(); err != nil {
 		return false, err
 	}
-	truncations := l.truncations.Load()
+	for {
+		truncations := l.truncations.Load()
+		due, err = l.retainOnce(ctx, r, truncations)
+		// A truncation outdates the decision of a pass, and can make its reads fail.
+		if l.truncations.Load() == truncations || ctx.Err() != nil {
+			return due, err
+		}
+	}
+}
+
+// retainOnce is one pass of Retain over a log that has had that many truncations.
+func (l *Log) retainOnce(ctx context.Context, r Retention, truncations int64) (due bool, err error) {
 	q := l.retentionPass(r)
 	if l.startIn(*q.list) > l.StartOffset() {
 		return l.undeleted(), nil // the older records in the remote store have to expire first
@@ -57,7 +68,7 @@ func (l *Log) Retain(ctx context.Context, r Retention) (due bool, err error) {
 }
 
 // moveStartUnlessTruncated is MoveStart for an offset that was chosen when the log had had that many truncations. After
-// another one, it may lie beyond the log end or among new records, so the next pass chooses again.
+// another one, it may lie beyond the log end or among new records, and the start stays.
 func (l *Log) moveStartUnlessTruncated(offset, truncations int64) error {
 	l.mu.Lock()
 	defer l.mu.Unlock()

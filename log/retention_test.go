@@ -388,8 +388,9 @@ func TestRetentionForgetsWhatItDecidedBeforeATruncation(t *testing.T) {
 			}
 			must(t, l.Flush())
 		}}
-		_, err := l.Retain(truncating, Retention{Ms: 100, Bytes: -1})
-		if err != nil || l.EndOffset() != int64(1+appended) || l.StartOffset() != 0 {
+		// Only the first record is old.
+		due, err := l.Retain(truncating, Retention{Ms: 100, Bytes: -1})
+		if err != nil || !due || l.EndOffset() != int64(1+appended) || l.StartOffset() != 1 {
 			t.Errorf("with %d new records, the log has the offsets %d to %d, and the error is %v",
 				appended, l.StartOffset(), l.EndOffset(), err)
 		}
