@@ -53,7 +53,7 @@ func (s *Set) EndAtLastStop(tp TopicPartition) (end int64, known bool) {
 }
 
 // HadAtStart reports whether OpenSet has found a partition, or its entry in a manifest. Create writes that entry, and
-// the next checkpoint syncs it. A directory whose manifest is lost or outdated may have had any partition.
+// the next checkpoint syncs it. A directory whose manifest does not match its seal may have had any partition.
 func (s *Set) HadAtStart(tp TopicPartition) bool {
 	return slices.ContainsFunc(s.live(), func(d *Dir) bool {
 		_, found := slices.BinarySearchFunc(d.loaded, tp, compareNames)

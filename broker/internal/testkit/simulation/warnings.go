@@ -308,8 +308,8 @@ func (r *run) isFirstStartWithout(w warning) bool {
 	return wasSetAside && !r.hasStartedSince(w["on"], setAsideAt.(time.Time))
 }
 
-// awaitsRestart reports whether a node has asked for a restart, and has not started since. It does so if raft has removed
-// entries from its log and cannot store their replacements, or if a log that a full disk has kept closed has a loss.
+// awaitsRestart reports whether a node has asked for a restart, and has not started since. It does so if raft has
+// removed entries from its log and cannot store their replacements, or if a log that it opens again has a loss.
 func (r *run) awaitsRestart(n *node) bool {
 	haltedAt, hasHalted := r.haltedAt.LoadAndDelete(n.name())
 	return hasHalted && !r.hasStartedSince(n.name(), haltedAt.(time.Time))

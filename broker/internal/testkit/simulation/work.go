@@ -238,8 +238,8 @@ func (r *run) roomBeside(n *node, h *history) int64 {
 	return size - used + passing - size/150 // indexes and the writes meanwhile need room too
 }
 
-// isOwed reports whether the record is still there and still due. A copy may no longer fit, and compaction can merge a
-// segment that retention was about to delete with newer ones.
+// isOwed reports whether the record is still there, and its job still has work in that replica. A copy may no longer
+// fit, and compaction can shrink a log or merge a segment that retention was about to delete with newer ones.
 func (r *run) isOwed(w owedWork) bool {
 	segments, room := w.history.readSegments(w.node, r.latestWrongTime(w.node.name())), r.roomBeside(w.node, w.history)
 	isThere := slices.ContainsFunc(segments, func(s storedSegment) bool {
