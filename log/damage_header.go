@@ -142,7 +142,7 @@ func (c *headerCheck) overwrite(pos int64, right []byte) error {
 	}
 	logger := c.logger.With("file", c.segment.path(logExt), "position", pos,
 		"stored", fmt.Sprintf("%x", stored), "corrected", fmt.Sprintf("%x", right))
-	if c.isTorn(pos, stored) {
+	if c.isTorn(pos, stored, right) {
 		logger.Info("the start of a batch that a power cut has torn is restored")
 	} else {
 		logger.Warn("a damaged batch is corrected, and no record is lost; check the disk")
@@ -151,12 +151,15 @@ func (c *headerCheck) overwrite(pos int64, right []byte) error {
 	return c.scan.next()
 }
 
-// isTorn reports whether a batch that may not have been synced begins with zeros up to the end of a sector. The disk
-// has then written only its later sectors, which is no fault.
-func (c *headerCheck) isTorn(pos int64, stored []byte) bool {
+// isTorn reports whether all that is wrong with a batch that may not have been synced is zeros up to the end of a
+// sector. The disk has then written only its later sectors, which is no fault.
+func (c *headerCheck) isTorn(pos int64, stored, right []byte) bool {
 	mayBeUnsynced := !c.cleanStop && c.end >= c.recoveryPoint && !c.isBelowSyncPoint(c.segment, pos)
 	inSector := int(sectorSize - pos%sectorSize)
-	return mayBeUnsynced && inSector <= len(stored) && bytes.Count(stored[:inSector], []byte{0}) == inSector
+	if !mayBeUnsynced || inSector > len(stored) {
+		return false
+	}
+	return bytes.Count(stored[:inSector], []byte{0}) == inSector && bytes.Equal(stored[inSector:], right[inSector:])
 }
 
 // fromCommitLog returns the prefix that the same batch has in the commit log, or else p.

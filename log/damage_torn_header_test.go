@@ -12,24 +12,25 @@ import (
 
 func TestHeaderThatAPowerCutHasTornIsCorrectedWithoutAWarning(t *testing.T) {
 	for name, test := range map[string]struct {
+		start  int // of the second batch
 		stored byte
 		warns  bool
 	}{
-		"zeros up to the end of the sector": {stored: 0},
-		"other bytes":                       {stored: 1, warns: true},
+		"zeros up to the end of the sector": {start: sectorSize - 8},
+		"other bytes":                       {start: sectorSize - 8, stored: 1, warns: true},
+		"zeros beyond the sector":           {start: sectorSize - 4, warns: true},
 	} {
 		o := options(newFS(t))
 		l := mustOpen(t, o)
-		const start = sectorSize - 8 // so that the base offset of the second batch ends with the sector
 		first := batchOf(t, 1, 300, 1000, batch.Options{})
-		mustAppend(t, l, batchOf(t, 1, 300+start-len(first), 1000, batch.Options{}))
+		mustAppend(t, l, batchOf(t, 1, 300+test.start-len(first), 1000, batch.Options{}))
 		for range 3 {
 			mustAppend(t, l, batchOf(t, 1, 300, 1000, batch.Options{}))
 		}
 		must(t, l.Close())
 		file, err := o.FS.Open(filepath.Join(testDir, fileName(0, logExt)))
 		must(t, err)
-		_, err = file.WriteAt(bytes.Repeat([]byte{test.stored}, 8), start)
+		_, err = file.WriteAt(bytes.Repeat([]byte{test.stored}, 8), int64(test.start)) // its base offset
 		must(t, err)
 		must(t, file.Close())
 
