@@ -136,6 +136,8 @@ func (d *Dir) makeAll(specs []Spec, made []*Partition) error {
 			d.opts.Logger.Error("directory of a partition that could not be made is left behind; remove it", "dir", p.dir, "error", undo)
 		}
 	}
+	// The new names may be durable already. One that a power cut brought back would outlast its topic.
+	_ = d.opts.FS.SyncDir(d.opts.Dir) // err tells of the disk's fault
 	return advise(fmt.Errorf("making partitions in %s: %w", d.opts.Dir, err))
 }
 

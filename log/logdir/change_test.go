@@ -2,6 +2,7 @@ package logdir
 
 import (
 	"errors"
+	"math/rand/v2"
 	"path/filepath"
 	"strings"
 	"syscall"
@@ -195,4 +196,25 @@ func TestDelete(t *testing.T) {
 		must(t, d.Delete(TopicPartition{"a", 1}))
 		must(t, d.Close()) // with a removal waiting
 	})
+}
+
+func TestFailedCreationLeavesNoDirectoryAfterAPowerCut(t *testing.T) {
+	disk := crashfs.New()
+	fsys := faultfs.New(disk)
+	s := mustOpenSet(t, SetOptions{Options: Options{FS: fsys, BrokerID: 1}, Dirs: []string{"/logs"}})
+	defer s.Abandon()
+	syncsTopicID := func(op faultfs.Op) bool {
+		if op.Kind != faultfs.Sync || filepath.Base(op.Name) != topicIDFile {
+			return false
+		}
+		return disk.SyncDir("/logs") == nil // the syncs of a round run side by side
+	}
+	fsys.Add(faultfs.Rule{Match: syncsTopicID, Err: syscall.EIO})
+	if _, err := s.Create(Spec{TopicPartition: TopicPartition{Topic: "t"}}); !errors.Is(err, syscall.EIO) {
+		t.Fatalf("the creation returns %v, want the error of the sync", err)
+	}
+	left := disk.CrashClone(rand.New(rand.NewPCG(1, 1)), crashfs.LoseAll())
+	if _, err := left.Stat("/logs/t-0"); err == nil {
+		t.Error("the directory is back")
+	}
 }
