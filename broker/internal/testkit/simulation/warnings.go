@@ -259,7 +259,9 @@ func (r *run) isExcused(w warning) bool {
 		"the room for a copy"):
 		return excuses(borrowedRoom, r.mayStopForCopy(r.machine(node)))
 	case w.failsWith(diskroom.ErrShortage):
-		return excuses(jobWithoutRoom, r.wasFull(node) || r.lacksRoomForCopy(r.machine(node)))
+		// A move must fit below both watermarks.
+		isHeldBack := w.is("a partition cannot be moved to another log directory") && r.watermarks.mayDelete(node, time.Now())
+		return excuses(jobWithoutRoom, isHeldBack || r.wasFull(node) || r.lacksRoomForCopy(r.machine(node)))
 	case w.failsWith(syscall.ECONNRESET):
 		// A machine that loses its power closes no connection. An idle one fails when it is next used.
 		return excuses(idleConnection, r.hasJustBeenReset(node) && r.incidents.ever(byCrash, ""))
