@@ -103,6 +103,7 @@ const (
 		a share partition cannot be loaded; the state of a share partition cannot be stored;
 		the locks of a share group keep expiring; transaction coordinator was not reached;
 		transaction markers cannot be written; no producer id could be given; delayed records cannot be delivered;
+		the offsets of queues and of gregor.retention.groups cannot be read;
 		dead letters cannot be written; the report of records deleted unread cannot be stored;
 		deleted topics are in the metadata still;
 		replicas of a deleted topic stay on a broker until it can delete them;
