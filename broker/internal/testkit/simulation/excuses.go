@@ -34,7 +34,7 @@ const (
 	stillSetAside      excuse = "a start mentions a log that was set aside"
 	lostStillStored    excuse = "a leader mentions a segment in the store that an earlier round has lost"
 	unreplayedRecords  excuse = "the commit log has records of a log that was set aside"
-	movedAfterCrash    excuse = "a node keeps a moved replica after its crash"
+	movedAfterCrash    excuse = "a node keeps a moved replica after its crash or stall"
 	idleConnection     excuse = "an idle connection fails after a crash"
 	trimmedWaiting     excuse = "a trim deletes delayed records"
 	overtakenConsumer  excuse = "the log start keeps overtaking a consumer"

@@ -133,7 +133,7 @@ func problemCauses() map[problem.Kind]func(*run, problem.Problem) bool {
 
 		problem.DiskSpace: (*run).isNearlyFull, problem.JobStalled: (*run).mayLackRoom,
 		problem.CompactionStalled: (*run).mayLackRoom, problem.RetentionStalled: (*run).mayLackRoom,
-		problem.RepairedSegment: nodeHasHad(byDamage), problem.MovedReplicasKept: nodeHasHad(byCrash),
+		problem.RepairedSegment: nodeHasHad(byDamage), problem.MovedReplicasKept: nodeHasHad(byCrash | byStall),
 		problem.RecordsSetAside: followsALoss, problem.MissingOffsets: followsALoss,
 		problem.UnreadDeleted: (*run).mayLoseUnread, problem.UnreadExpiring: (*run).mayLoseUnread,
 		// Health reports this for ten minutes. It began with a warning, which has needed an outage as its cause.

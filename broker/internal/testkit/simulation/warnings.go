@@ -232,7 +232,8 @@ func (r *run) isExcused(w warning) bool {
 		return excuses(unreplayedRecords, r.isFirstStartWithout(w))
 	case w.is(newerThanMetadata) && w["reason"] == setaside.Moved:
 		// The crash has kept an election from the ledger, so the node cannot tell the move from restored metadata.
-		return excuses(movedAfterCrash, causes&byCrash != 0)
+		// So has a stop right after a stall, because a stop does not wait for the metadata.
+		return excuses(movedAfterCrash, causes&(byCrash|byStall) != 0)
 	case w.is("the store has records that this log lost with its directory or in an unclean election"):
 		// The leader says that again in each epoch.
 		h := r.historyOf(w.partition())
