@@ -62,6 +62,24 @@ func (s *Set) HadAtStart(tp TopicPartition) bool {
 	})
 }
 
+// Remember notes the topic ids of partitions that no directory has, so that HadAtStart is true for them at later starts.
+func (s *Set) Remember(specs ...Spec) {
+	if len(specs) == 0 {
+		return
+	}
+	d := s.first()
+	d.checkpoints.Lock()
+	defer d.checkpoints.Unlock()
+	for _, spec := range specs {
+		e := d.manifest.Get(manifest.Key(spec.TopicPartition))
+		e.TopicID = spec.TopicID
+		d.manifest.Set(manifest.Key(spec.TopicPartition), e)
+	}
+	if d.manifest.Commit(true) != nil {
+		d.Touch() // the next checkpoint tries again, and reports a failure
+	}
+}
+
 // promisesHighWatermark reports whether everything below a log's checkpointed high watermark was durable.
 func promisesHighWatermark(o *log.Options) bool { return o.Replicated && o.Config.FlushMessages <= 1 }
 

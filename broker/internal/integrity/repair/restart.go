@@ -64,6 +64,7 @@ func (r *Repairer) Prepare(ctx context.Context) error {
 			return fmt.Errorf("updating the states of this broker's partitions: %w", err)
 		}
 	}
+	r.rememberLost(replicas)
 	if err := r.runs.begin(ctx); err != nil {
 		return fmt.Errorf("recording the start of this broker: %w", err)
 	}
@@ -83,9 +84,6 @@ func (r *Repairer) Prepare(ctx context.Context) error {
 // finishCreations gives empty logs to the replicas that the last run has ended before it could create them. They are
 // then compared with the others as after any crash. If they left the ISR, a crash of all brokers would leave nobody
 // to elect.
-//
-// The last electable replica gets none, because an earlier start may have found its disk replaced, which no later one
-// can see. Any other replica stops being electable before a start takes a new disk into its run.
 func (r *Repairer) finishCreations(replicas []local) {
 	if !r.runs.sameDirectories || r.catalog.MayLackTopics() {
 		return // the logs may be on another disk, or have moved away since this metadata was current
@@ -94,8 +92,11 @@ func (r *Repairer) finishCreations(replicas []local) {
 	var specs []logdir.Spec
 	for i := range replicas {
 		one := &replicas[i]
-		isOneOfSeveral := election.Electable(one.state, r.nodeID) && len(one.state.ISR)+len(one.state.ELR) > 1
-		if isOneOfSeveral && one.faulty != nil && one.faulty.kind == missing && !r.config.Dirs.HadAtStart(one.id) {
+		if one.faulty == nil || one.faulty.kind != missing || !election.Electable(one.state, r.nodeID) {
+			continue
+		}
+		// The trace of a lost log is its topic id, which the topics of an old Kafka lack.
+		if one.faulty.topicID != [16]byte{} && !r.config.Dirs.HadAtStart(one.id) {
 			unfinished = append(unfinished, one)
 			specs = append(specs, logdir.Spec{TopicPartition: one.id, TopicID: one.faulty.topicID})
 		}
@@ -108,6 +109,18 @@ func (r *Repairer) finishCreations(replicas []local) {
 	for _, one := range unfinished {
 		*one = r.examine(one.id, one.faulty.topicID, one.state)
 	}
+}
+
+// rememberLost leaves a trace of the replicas that have no log and are still electable. It precedes the new run, after
+// which nothing else shows that a disk was replaced or left out.
+func (r *Repairer) rememberLost(replicas []local) {
+	var lost []logdir.Spec
+	for _, one := range replicas {
+		if _, found := r.config.Dirs.Get(one.id); !found && one.faulty != nil && election.Electable(one.state, r.nodeID) {
+			lost = append(lost, logdir.Spec{TopicPartition: one.id, TopicID: one.faulty.topicID})
+		}
+	}
+	r.config.Dirs.Remember(lost...)
 }
 
 // reportRebuilt does not warn of a log that is missing on the usual disks, and of which they have no checkpoint. Its

@@ -1,6 +1,7 @@
 package integration_test
 
 import (
+	"errors"
 	"os"
 	"slices"
 	"testing"
@@ -11,22 +12,27 @@ import (
 )
 
 func TestCreationIsFinishedAfterACrashOfAllBrokers(t *testing.T) {
-	brokertest.Run(t, func(t testing.TB) {
-		c := repairCluster{brokertest.NewCluster(t, 3).OnZooKeeper().StartAll(), []int32{0, 1, 2}}
-		c.killAll()
-		state := meta.PartitionState{Version: 1, ControllerEpoch: 1, Leader: 0, ISR: c.replicas}
-		brokertest.Must(t, c.ZooKeeper.Multi(t.Context(), brokertest.ToolTopic(topic, `"0":[0,1,2]`),
-			meta.CreateOp(meta.PartitionsPath(topic), nil, meta.Persistent),
-			meta.CreateOp(meta.PartitionPath(topic, 0), nil, meta.Persistent),
-			meta.CreateOp(meta.PartitionStatePath(topic, 0), state.Encode(), meta.Persistent)))
-		c.Start(0, 1, 2)
-		c.WaitForISR(topic, 0, 0, 1, 2)
-		c.produce("first")
-		c.wantRepaired("first")
-		if end := c.Brokers[0].Partition(topic, 0).Log.EndOffset(); end != 1 {
-			t.Errorf("the log ends at %d, want 1", end)
-		}
-	})
+	// A controller can shrink the ISR before it learns that the leader has crashed too.
+	for name, isr := range map[string][]int32{"all in sync": {0, 1, 2}, "only the leader in sync": {0}} {
+		brokertest.Subtest(t, name, func(t testing.TB) {
+			c := repairCluster{brokertest.NewCluster(t, 3).OnZooKeeper().StartAll(), []int32{0, 1, 2}}
+			c.killAll()
+			state := meta.PartitionState{Version: 1, ControllerEpoch: 1, Leader: 0, ISR: isr}
+			const assignment = `{"version":3,"topic_id":"AQAAAAAAAAAAAAAAAAAAAQ","partitions":{"0":[0,1,2]}}`
+			brokertest.Must(t, c.ZooKeeper.Multi(t.Context(),
+				meta.CreateOp(meta.TopicPath(topic), []byte(assignment), meta.Persistent),
+				meta.CreateOp(meta.PartitionsPath(topic), nil, meta.Persistent),
+				meta.CreateOp(meta.PartitionPath(topic, 0), nil, meta.Persistent),
+				meta.CreateOp(meta.PartitionStatePath(topic, 0), state.Encode(), meta.Persistent)))
+			c.Start(0, 1, 2)
+			c.WaitForISR(topic, 0, 0, 1, 2)
+			c.produce("first")
+			c.wantRepaired("first")
+			if end := c.Brokers[0].Partition(topic, 0).Log.EndOffset(); end != 1 {
+				t.Errorf("the log ends at %d, want 1", end)
+			}
+		})
+	}
 }
 
 func TestLostLogDoesNotPassForAnUnfinishedCreation(t *testing.T) {
@@ -57,17 +63,30 @@ func TestLostLogDoesNotPassForAnUnfinishedCreation(t *testing.T) {
 	}
 }
 
-// The second start finds the directories of the first, and no trace of the log in them.
-func TestOnlyInSyncReplicaStaysOfflineAtItsSecondStartOnANewDisk(t *testing.T) {
-	brokertest.Run(t, func(t testing.TB) {
-		c := startCluster(t, 2, 1)
-		c.Brokers[1].Kill()
-		c.WaitForISR(topic, 0, 2)
-		c.Brokers[2].Kill()
-		brokertest.Must(t, os.RemoveAll(c.Dirs[2]))
-		c.Start(2)
-		c.Brokers[2].Stop()
-		c.Start(2)
-		awaitOffline(c, 2)
-	})
+// The later starts find the directories of the first, which have never had the log.
+func TestOnlyInSyncReplicaStaysOfflineAtLaterStartsWithoutItsLog(t *testing.T) {
+	for name, lose := range map[string]func(c repairCluster) error{
+		"new disk":          func(c repairCluster) error { return os.RemoveAll(c.Dirs[2]) },
+		"removed partition": func(c repairCluster) error { return os.RemoveAll(c.dir(2)) },
+		"removed partition and manifest": func(c repairCluster) error {
+			return errors.Join(os.RemoveAll(c.dir(2)), os.Remove(c.Dirs[2]+"/gregor-manifest"))
+		},
+	} {
+		brokertest.Subtest(t, name, func(t testing.TB) {
+			c := startCluster(t, 2, 1)
+			c.Brokers[1].Kill()
+			c.WaitForISR(topic, 0, 2)
+			c.Brokers[2].Kill()
+			brokertest.Must(t, lose(c))
+			c.Start(2)
+			for _, end := range []func(*brokertest.Broker){(*brokertest.Broker).Kill, (*brokertest.Broker).Stop} {
+				end(c.Brokers[2])
+				c.Start(2)
+				awaitOffline(c, 2)
+				if _, err := os.Stat(c.dir(2)); err == nil {
+					t.Fatal("the replica has an empty log")
+				}
+			}
+		})
+	}
 }

@@ -150,7 +150,7 @@ func (r *run) wait(d time.Duration) bool {
 	const interval = 2 * time.Second
 	until := time.Now().Add(d)
 	for time.Until(until) > interval && r.watchesOffline && r.pass(interval) {
-		r.electForOffline(true)
+		r.electForOffline()
 	}
 	return r.pass(max(0, time.Until(until)))
 }
@@ -216,7 +216,7 @@ func (r *run) wakeClients() {
 // that records have filled or that cannot hold what a recovery sets aside, another start for a broker whose disk has
 // failed its start or that asks for one, the use of a drained broker that is needed, another target for a move to a
 // lost node, and an unclean election for a partition whose last in-sync replica was destroyed while the others were
-// away, or was never created.
+// away.
 func (r *run) awaitRepair() {
 	began := time.Now()
 	var enlarged, asked time.Time
@@ -234,8 +234,8 @@ func (r *run) awaitRepair() {
 			r.reopenDrained()
 			r.redirectHeldUpMoves()
 		}
-		if time.Since(began) > roomWait {
-			r.electForOffline(r.outageBesideDestruction)
+		if r.outageBesideDestruction && time.Since(began) > roomWait {
+			r.electForOffline()
 		}
 		for _, n := range r.nodes {
 			if n.process.failedToStart.Load() || r.awaitsRestart(n) {

@@ -333,37 +333,19 @@ func (r *run) electUnclean(*drawnTopic) {
 	r.watchesOffline = true
 }
 
-// electForOffline requests an unclean election for each partition without a leader. Unless all is set, it does so only
-// where the last in-sync replica was never created.
-func (r *run) electForOffline(all bool) {
+func (r *run) electForOffline() {
 	m, err := r.look()
 	if err != nil {
 		return
 	}
 	for _, h := range r.histories() {
-		d := describe(m, h.partition)
-		if d.Leader < 0 && len(d.Replicas) > 1 && (all || (len(d.ISR) == 1 && r.wasNeverCreated(d.ISR[0], h))) {
+		if d := describe(m, h.partition); d.Leader < 0 && len(d.Replicas) > 1 {
 			r.journal.printf("request an unclean election for %s", h.name)
 			r.permitElection(h.topic)
 			h.requestElection()
 			r.elect(h, uncleanLeader)
 		}
 	}
-}
-
-// wasNeverCreated reports whether a node has crashed, and lacks a partition that it was given after a stall had begun
-// and that has acknowledged nothing. Its broker cannot tell that from a log that it has lost.
-func (r *run) wasNeverCreated(id int32, h *history) bool {
-	name, partition := hostName(id), h.partition.String()
-	stalls := r.incidents.find(func(i *incident) bool {
-		return i.node == name && i.causes&byStall != 0 && i.isOpen() && !slices.Contains(i.replicas, partition)
-	})
-	if stalls == nil || r.causesOn(name)&byCrash == 0 || r.hasDirectory(name, partition) {
-		return false
-	}
-	h.mu.Lock()
-	defer h.mu.Unlock()
-	return len(h.byOffset) == 0
 }
 
 // restartConsumers has the groups go on from their stored offsets, and the other readers begin again.
