@@ -63,9 +63,9 @@ func (s *Set) HadAtStart(tp TopicPartition) bool {
 }
 
 // Remember notes the topic ids of partitions that no directory has, so that HadAtStart is true for them at later starts.
-func (s *Set) Remember(specs ...Spec) {
+func (s *Set) Remember(specs ...Spec) error {
 	if len(specs) == 0 {
-		return
+		return nil
 	}
 	d := s.first()
 	d.checkpoints.Lock()
@@ -75,9 +75,11 @@ func (s *Set) Remember(specs ...Spec) {
 		e.TopicID = spec.TopicID
 		d.manifest.Set(manifest.Key(spec.TopicPartition), e)
 	}
-	if d.manifest.Commit(true) != nil {
+	err := d.manifest.Commit(true)
+	if err != nil {
 		d.Touch() // the next checkpoint tries again, and reports a failure
 	}
+	return err
 }
 
 // promisesHighWatermark reports whether everything below a log's checkpointed high watermark was durable.

@@ -85,7 +85,7 @@ func (r *Repairer) Prepare(ctx context.Context) error {
 // then compared with the others as after any crash. If they left the ISR, a crash of all brokers would leave nobody
 // to elect.
 func (r *Repairer) finishCreations(replicas []local) {
-	if !r.runs.sameDirectories || r.catalog.MayLackTopics() {
+	if !r.runs.showsLosses || r.catalog.MayLackTopics() {
 		return // the logs may be on another disk, or have moved away since this metadata was current
 	}
 	var unfinished []*local
@@ -95,8 +95,10 @@ func (r *Repairer) finishCreations(replicas []local) {
 		if one.faulty == nil || one.faulty.kind != missing || !election.Electable(one.state, r.nodeID) {
 			continue
 		}
-		// The trace of a lost log is its topic id, which the topics of an old Kafka lack.
-		if one.faulty.topicID != [16]byte{} && !r.config.Dirs.HadAtStart(one.id) {
+		// The trace is a topic id, which the topics of an old Kafka lack. A partition that is being moved may have had
+		// one replica when it was lost, and then has no trace either.
+		leavesTrace := one.faulty.topicID != [16]byte{} && len(one.state.Adding) == 0
+		if leavesTrace && !r.config.Dirs.HadAtStart(one.id) {
 			unfinished = append(unfinished, one)
 			specs = append(specs, logdir.Spec{TopicPartition: one.id, TopicID: one.faulty.topicID})
 		}
@@ -120,7 +122,7 @@ func (r *Repairer) rememberLost(replicas []local) {
 			lost = append(lost, logdir.Spec{TopicPartition: one.id, TopicID: one.faulty.topicID})
 		}
 	}
-	r.config.Dirs.Remember(lost...)
+	r.runs.noteTraces(r.config.Dirs.Remember(lost...) == nil)
 }
 
 // reportRebuilt does not warn of a log that is missing on the usual disks, and of which they have no checkpoint. Its

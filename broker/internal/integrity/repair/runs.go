@@ -27,9 +27,11 @@ import (
 const (
 	maxStampSize = 64 << 20
 	// runsPath has a node for each broker. Its keys are the ids of the broker's log directories, each with the number
-	// of the last run that used it, and latestKey.
+	// of the last run that used it, latestKey and tracedKey.
 	runsPath  = "/gregor/runs"
 	latestKey = "latest"
+	// tracedKey has the last run that began with a trace of each lost log on its disks. Release 0.8 keeps none.
+	tracedKey = "traced"
 )
 
 // stamp is the content of cluster.RunFile. It says which run of the broker has last used a log directory.
@@ -65,13 +67,14 @@ type runs struct {
 	outdated bool
 	// newDirectory says that it has found one that no earlier run has used.
 	newDirectory bool
-	// sameDirectories says that it has found those of the latest run, and no others.
-	sameDirectories bool
+	// showsLosses says that each log which the last process has had or has missed has left a trace in the directories.
+	showsLosses bool
 
 	mu     sync.Mutex
 	stamps map[string]stamp // by log directory
 	latest int64            // the highest number in the directories and the metadata
 	begun  bool
+	traced bool // see tracedKey
 	// discarded goes into the stamp of every directory, because a partition can move.
 	discarded map[string][]int32
 }
@@ -97,6 +100,7 @@ func (r *runs) examine(ctx context.Context) error {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	r.latest = max(r.latest, stored[latestKey])
+	isFirst := len(r.stamps) == 0 // a later call finds the run of this process
 	for _, dir := range r.config.Dirs.Status() {
 		if _, examined := r.stamps[dir.Path]; examined || dir.Err != nil {
 			continue
@@ -131,7 +135,9 @@ func (r *runs) examine(ctx context.Context) error {
 		}
 		r.stamps[dir.Path], r.latest = s, max(r.latest, s.Run)
 	}
-	r.sameDirectories = r.areThoseOfLatestRun(stored)
+	if isFirst {
+		r.showsLosses = stored[tracedKey] == stored[latestKey] && r.areThoseOfLatestRun(stored)
+	}
 	return nil
 }
 
@@ -139,7 +145,7 @@ func (r *runs) examine(ctx context.Context) error {
 func (r *runs) areThoseOfLatestRun(stored map[string]int64) bool {
 	used := 0
 	for key, run := range stored {
-		if key != latestKey && run == stored[latestKey] {
+		if key != latestKey && key != tracedKey && run == stored[latestKey] {
 			used++
 		}
 	}
@@ -190,6 +196,13 @@ func (r *runs) noteDiscarded(id logdir.TopicPartition, epochs []int32) {
 	r.discarded[id.String()] = slices.Compact(all)
 }
 
+// noteTraces tells the next begin whether the directories have a trace of each lost log.
+func (r *runs) noteTraces(stored bool) {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	r.traced = stored
+}
+
 // begin starts a new run, after which every earlier copy of the directories is outdated. They are written before the
 // metadata, so that a crash in between makes none of them look like such a copy.
 func (r *runs) begin(ctx context.Context) error {
@@ -202,6 +215,9 @@ func (r *runs) begin(ctx context.Context) error {
 	}
 	return r.config.Metadata.UpdateConfig(ctx, r.path, func(keys map[string]string, u controller.ConfigUpdate) error {
 		keys[latestKey] = number
+		if r.traced {
+			keys[tracedKey] = number
+		}
 		for _, s := range r.stamps {
 			if s.Run == r.latest {
 				keys[s.Directory] = number

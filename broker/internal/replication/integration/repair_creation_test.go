@@ -1,13 +1,20 @@
 package integration_test
 
 import (
+	"context"
 	"errors"
 	"os"
+	"path/filepath"
 	"slices"
+	"sync/atomic"
 	"testing"
 
+	"github.com/twmb/franz-go/pkg/kmsg"
+
 	"gregor/broker"
+	"gregor/broker/internal/core/controller"
 	"gregor/broker/internal/testkit/brokertest"
+	"gregor/broker/internal/testkit/kafkatest"
 	"gregor/internal/meta"
 )
 
@@ -83,10 +90,86 @@ func TestOnlyInSyncReplicaStaysOfflineAtLaterStartsWithoutItsLog(t *testing.T) {
 				end(c.Brokers[2])
 				c.Start(2)
 				awaitOffline(c, 2)
-				if _, err := os.Stat(c.dir(2)); err == nil {
-					t.Fatal("the replica has an empty log")
-				}
+				c.wantNoLog(2)
 			}
 		})
 	}
+}
+
+// loseOnlyInSyncDisk kills broker 2, which is the only one in sync, and empties its disk.
+func loseOnlyInSyncDisk(t testing.TB) repairCluster {
+	c := startCluster(t, 2, 1)
+	c.Brokers[1].Kill()
+	c.WaitForISR(topic, 0, 2)
+	c.Brokers[2].Kill()
+	brokertest.Must(t, os.RemoveAll(c.Dirs[2]))
+	return c
+}
+
+func (c repairCluster) wantNoLog(id int32) {
+	c.T.Helper()
+	if _, err := os.Stat(c.dir(id)); err == nil {
+		c.T.Fatalf("broker %d has an empty log in place of the lost one", id)
+	}
+}
+
+// A registration that times out is prepared again.
+func TestRepeatedPreparationCreatesNoLostLog(t *testing.T) {
+	brokertest.Run(t, func(t testing.TB) {
+		c := loseOnlyInSyncDisk(t)
+		session := c.ZooKeeper.Session()
+		var attempts atomic.Int32
+		session.Intercept(func(call brokertest.Call) error {
+			if call.Writes(meta.BrokerPath(2)) && attempts.Add(1) == 1 {
+				return context.DeadlineExceeded
+			}
+			return nil
+		})
+		brokertest.NewMember(t, session, broker.Config{}, c.Dirs[2], "broker.id", "2").MustStart()
+		c.wantNoLog(2)
+	})
+}
+
+// Release 0.8 keeps no trace of a lost log.
+func TestUpgradeCreatesNoLostLog(t *testing.T) {
+	brokertest.Run(t, func(t testing.TB) {
+		c := loseOnlyInSyncDisk(t)
+		c.Start(2)
+		c.Brokers[2].Stop()
+		brokertest.Must(t, os.Remove(c.Dirs[2]+"/gregor-manifest"))
+		seals, _ := filepath.Glob(c.Dirs[2] + "/.gregor-0.*-delete") // the pattern is valid
+		brokertest.Must(t, os.RemoveAll(seals[0]))
+		keys := c.Brokers[0].StoredConfig("/gregor/runs/2")
+		delete(keys, "traced")
+		brokertest.Must(t, c.Brokers[0].Controller().UpdateConfig(t.Context(), "/gregor/runs/2",
+			func(_ map[string]string, u controller.ConfigUpdate) error { return u.Store(keys) }))
+		c.Start(2)
+		c.wantNoLog(2)
+	})
+}
+
+func TestReassignmentCreatesNoLostLog(t *testing.T) {
+	brokertest.Run(t, func(t testing.TB) {
+		c := repairCluster{brokertest.NewCluster(t, 3).OnZooKeeper().StartAll(), []int32{2}}
+		c.Brokers[2].Stop()
+		kept := c.Dirs[2]
+		c.Dirs[2] = t.TempDir()
+		c.StartWith(2, broker.Config{}, "log.dirs", kept+","+c.Dirs[2], "cordoned.log.dirs", kept)
+		c.CreateTopic(topic, c.replicas)
+		c.produce("first")
+		c.Brokers[2].Stop()
+		c.Dirs[2] = kept
+		c.Start(2)
+
+		request := kmsg.NewPtrAlterPartitionAssignmentsRequest()
+		request.Topics = []kmsg.AlterPartitionAssignmentsRequestTopic{{
+			Topic: topic, Partitions: []kmsg.AlterPartitionAssignmentsRequestTopicPartition{{Replicas: []int32{2, 1}}},
+		}}
+		r := kafkatest.Do[*kmsg.AlterPartitionAssignmentsResponse](c.Controller().Dial(), 0, request)
+		kafkatest.WantCode(t, "reassigning", r.Topics[0].Partitions[0].ErrorCode, nil)
+		c.Brokers[2].Stop()
+		c.wantNoLog(2)
+		c.Start(2)
+		c.wantNoLog(2)
+	})
 }
