@@ -212,6 +212,10 @@ func (d *draw) drawBrokerSettings(random *rand.Rand) {
 			d.settings[key.name] = key.value(random)
 		}
 	}
+	if d.settings["replica.fetch.min.bytes"] != "" {
+		// Each commit would wait that long, so a short retention would delete all records before their transaction ends.
+		delete(d.settings, "replica.fetch.wait.max.ms")
+	}
 	if d.has(rackReaders) {
 		d.settings["replica.selector.class"] = "org.apache.kafka.common.replica.RackAwareReplicaSelector"
 	}
