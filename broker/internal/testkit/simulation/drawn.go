@@ -6,6 +6,7 @@ import (
 	"maps"
 	"math/rand/v2"
 	"os"
+	"slices"
 	"strings"
 	"time"
 
@@ -160,7 +161,11 @@ func (r *run) disturb(losesWrites bool) {
 	r.disturbed = true
 	r.losesWrites = r.losesWrites || losesWrites
 	r.availability.suspend()
-	for _, t := range r.live {
+	// Until a topic is created again, the request to delete it may have failed.
+	mayRemain := slices.DeleteFunc(slices.Clone(r.deleted), func(old *drawnTopic) bool {
+		return slices.ContainsFunc(r.live, func(t *drawnTopic) bool { return t.name == old.name })
+	})
+	for _, t := range slices.Concat(r.live, mayRemain) {
 		if t.allowed.unclean.Load() {
 			r.permitElection(t.name)
 		}
