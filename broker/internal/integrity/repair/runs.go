@@ -206,6 +206,7 @@ func (r *runs) noteTraces(stored bool) {
 // begin starts a new run, after which every earlier copy of the directories is outdated. They are written before the
 // metadata, so that a crash in between makes none of them look like such a copy.
 func (r *runs) begin(ctx context.Context) error {
+	directories := len(r.config.Dirs.Status())
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	r.latest, r.begun = r.latest+1, true
@@ -215,13 +216,16 @@ func (r *runs) begin(ctx context.Context) error {
 	}
 	return r.config.Metadata.UpdateConfig(ctx, r.path, func(keys map[string]string, u controller.ConfigUpdate) error {
 		keys[latestKey] = number
-		if r.traced {
-			keys[tracedKey] = number
-		}
+		stamped := 0
 		for _, s := range r.stamps {
 			if s.Run == r.latest {
 				keys[s.Directory] = number
+				stamped++
 			}
+		}
+		// The next start would not miss a directory that is no part of this run, or the logs in it.
+		if r.traced && stamped == directories {
+			keys[tracedKey] = number
 		}
 		return u.Store(keys)
 	})

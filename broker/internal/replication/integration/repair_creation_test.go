@@ -173,3 +173,27 @@ func TestReassignmentCreatesNoLostLog(t *testing.T) {
 		c.wantNoLog(2)
 	})
 }
+
+// A disk that begins to fail is not part of the run, and is then taken out.
+func TestUnlistingADirectoryThatMissedARunCreatesNoLostLog(t *testing.T) {
+	brokertest.Run(t, func(t testing.TB) {
+		c := repairCluster{brokertest.NewCluster(t, 3).OnZooKeeper().StartAll(), []int32{2, 1}}
+		failing := t.TempDir()
+		startWithBoth := func() {
+			c.Brokers[2].Stop()
+			c.StartWith(2, broker.Config{}, "log.dirs", c.Dirs[2]+","+failing, "cordoned.log.dirs", c.Dirs[2])
+		}
+		startWithBoth()
+		c.CreateTopic(topic, c.replicas)
+		c.produce("first")
+		c.Brokers[1].Kill()
+		c.WaitForISR(topic, 0, 2)
+		c.Brokers[2].Stop()
+		stamp := filepath.Join(failing, "gregor-run.json")
+		brokertest.Must(t, os.Remove(stamp), os.MkdirAll(stamp+"/in-the-way", 0o700))
+		startWithBoth()
+		c.Brokers[2].Stop()
+		c.Start(2)
+		c.wantNoLog(2)
+	})
+}
