@@ -72,35 +72,6 @@ func TestLogThatHasLostItsGapCatchesUpFromTheBucket(t *testing.T) {
 	})
 }
 
-func TestPowerCutIsNoDamageIfSyncsWereSwitchedOnSince(t *testing.T) {
-	brokertest.Run(t, func(t testing.TB) {
-		s, dir := newContinuousSite(t), t.TempDir()
-		boot := func(id string, more ...string) *brokertest.Broker {
-			b := brokertest.New(t, broker.Config{}, dir, append(s.settings(), more...)...)
-			brokertest.Replace(b, func(c lostend.Config) lostend.Config {
-				c.BootID = func() string { return id }
-				return c
-			})
-			return b.MustStart()
-		}
-		b := boot("first", "log.flush.interval.messages", "1000")
-		b.Dial().CreateTopic("t", 1)
-		s.put(b, "t", "a")
-		b.Kill()
-		putBack := s.snapshot(filepath.Join(dir, "t-0"))
-		b = boot("first", "log.flush.interval.messages", "1000")
-		s.put(b, "t", "b")
-		s.awaitBackup()
-		b.Kill()
-		putBack()
-		s.must(os.Remove(filepath.Join(dir, "gregor-sync-points"))) // it is not synced either
-
-		b = boot("second")
-		s.want("records", s.values(b, "t"), "[a b]")
-		s.want("losses", b.Partition("t", 0).Log.Losses(), "[]")
-	})
-}
-
 func TestLogWithoutRecordsCatchesUpFromTheBucket(t *testing.T) {
 	brokertest.Run(t, func(t testing.TB) {
 		s, dir := newContinuousSite(t), t.TempDir()

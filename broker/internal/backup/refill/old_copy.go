@@ -131,9 +131,6 @@ func (r *Refiller) catchUpOldCopy(ctx context.Context, s source, t target, store
 
 // syncsLate reports whether any power cut can shorten the logs of a topic, which is then no damage.
 func (r *Refiller) syncsLate(s source, topic string) bool {
-	if unsynced, _ := r.LastRun.Unsynced(topic); unsynced {
-		return true // flush.messages may have been set to 1 while this broker was down
-	}
 	keys, err := s.Tree.Config(meta.TopicConfigPath(topic))
 	if err != nil {
 		return false

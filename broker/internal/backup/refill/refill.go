@@ -39,8 +39,6 @@ type Refiller struct {
 	Dirs     *logdir.Set
 	Settings func() *config.Server
 	Logger   *slog.Logger
-	// LastRun says how the logs were written before this start. Only CatchUpOldCopies needs it.
-	LastRun *lostend.LastRun
 
 	// Backups tells the scope and is told of damage, once it is set.
 	Backups atomic.Pointer[backup.Service]
