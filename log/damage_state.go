@@ -51,12 +51,13 @@ func (s *segment) corrupt(pos int64, err error) error {
 	if s.log.syncFailed.Load() {
 		return s.log.Err() // the next Open restores the lost pages, or finds the damage
 	}
+	damage := &CorruptError{File: s.path(logExt), Pos: pos, Err: err, BeyondRepair: s.beyondRepair.Load()}
 	s.distrust()
 	s.log.damage.suspicion.segment.Store(s)
 	if report := s.log.damage.suspicion.report.Load(); report != nil {
 		(*report)()
 	}
-	return &CorruptError{File: s.path(logExt), Pos: pos, Err: err, BeyondRepair: s.beyondRepair.Load()}
+	return damage
 }
 
 // SetBeyondRepair says whether it is known that the damage of the segment has no intact copy. Failed reads pass that

@@ -137,6 +137,19 @@ func TestKnownDamageEndsTheTrust(t *testing.T) {
 	}
 }
 
+func TestReadThatFindsDamageDoesNotDependOnTheVerdict(t *testing.T) {
+	l, size := verifiedLog(t, options(newFS(t)), 5, 50)
+	flipStoredBits(t, l, 2*size-5, 1)
+	expireTrust(l)
+	id := l.SegmentAt(0)
+	l.OnDamage(func() { id.SetBeyondRepair(true) }) // a scrubber that is faster than the read
+	for _, first := range []bool{true, false} {
+		if _, err := fetchedSize(l, FetchRequest{Offset: 3, MaxBytes: 1 << 20}); err == nil || MayBeRepaired(err) != first {
+			t.Errorf("first read: %v, and it ends with %#v", first, err)
+		}
+	}
+}
+
 // countedFS counts the bytes that are read from its files.
 type countedFS struct {
 	vfs.FS
