@@ -49,20 +49,20 @@ type recorder struct {
 	behind       int
 	damage       damage
 
-	tasks      context.Context // of the rewrite, the expiry and the sweep
-	stopTasks  context.CancelFunc
-	rewrite    *rewrite // in progress
-	rewriteDue time.Time
-	expiry     *expiry // in progress
-	expired    expired // the latest result
-	expiredAt  time.Time
-	idle       bool      // no log has grown since expiredAt
-	sweep      *sweep    // in progress
-	swept      sweep     // the latest that has succeeded
-	sweepDue   time.Time // zero if none is
-	notErased  []string  // see Status.NotErased
-	erasing    erasure
-	erased     time.Time // see Status.Erased
+	tasks       context.Context // of the rewrite, the expiry and the sweep
+	stopTasks   context.CancelFunc
+	rewrite     *rewrite // in progress
+	rewrittenAt time.Time
+	expiry      *expiry // in progress
+	expired     expired // the latest result
+	expiredAt   time.Time
+	idle        bool      // no log has grown since expiredAt
+	sweep       *sweep    // in progress
+	swept       sweep     // the latest that has succeeded
+	sweepDue    time.Time // zero if none is
+	notErased   []string  // see Status.NotErased
+	erasing     erasure
+	erased      time.Time // see Status.Erased
 }
 
 // newRecorder continues the newest backup.

@@ -129,7 +129,7 @@ func (r *recorder) collectReports() {
 
 func (r *recorder) noteUnreadable(pack extents.Pack) {
 	r.damage.lost[pack], r.damage.unreadable[pack] = true, true
-	r.rewriteDue = time.Time{}
+	r.rewrittenAt = time.Time{}
 	r.beginRepair()
 }
 
@@ -142,7 +142,7 @@ func (r *recorder) acceptListing(e *expiry) {
 	d.lost, d.lostIndex, d.unlisted = e.lost, d.lostIndex || e.lostIndex, d.unlisted && !e.followsProbe
 	maps.Copy(d.lost, d.unreadable)
 	if e.lostIndex || len(d.lost) > 0 {
-		r.chained, r.rewriteDue = false, time.Time{}
+		r.chained, r.rewrittenAt = false, time.Time{}
 	}
 }
 

@@ -92,11 +92,11 @@ func (p rewritePolicy) choose(l Log, at position, t tracking) extents.List {
 }
 
 func (r *recorder) startRewrite(c *cut) {
-	if r.rewrite != nil || time.Now().Before(r.rewriteDue) {
+	if r.rewrite != nil || time.Since(r.rewrittenAt) < min(rewriteRounds*r.interval(), r.retention()) {
 		return
 	}
 	policy := rewritePolicy{now: r.config.Now(), retention: r.retention(), used: r.logs.Packs(), lost: r.damage.lost}
-	r.rewriteDue = time.Now().Add(min(rewriteRounds*r.interval(), policy.retention))
+	r.rewrittenAt = time.Now()
 	r.trackErasure(c, policy)
 	orders, bytes := map[int32][]copyOrder{}, map[int32]int64{}
 	for p, at := range c.positions {
@@ -151,7 +151,7 @@ func (r *recorder) acceptRewrite(c *cut) {
 	r.rewriting.Report(failure)
 	r.noteRepair(failure)
 	if bytes >= busyBytes || bytes > 0 && len(r.damage.lost) > 0 {
-		r.rewriteDue = time.Time{}
+		r.rewrittenAt = time.Time{}
 	}
 }
 

@@ -4,9 +4,12 @@ import (
 	"testing"
 	"time"
 
+	"github.com/twmb/franz-go/pkg/kmsg"
+
 	"gregor/broker/internal/backup"
 	"gregor/broker/internal/backup/restore"
 	"gregor/broker/internal/testkit/brokertest"
+	"gregor/broker/internal/testkit/kafkatest"
 	"gregor/broker/internal/testkit/tieredtest"
 	"gregor/internal/testkit/waittest"
 )
@@ -16,6 +19,26 @@ func (s *site) erase(b *brokertest.Broker) {
 	deleted := time.Now()
 	s.setDefault(b, "gregor.backup.retention.ms", "0")
 	waittest.For(s.TB, func() bool { return brokertest.Part[*backup.Service](b).Status().Erased.After(deleted) })
+}
+
+func TestErasureDoesNotWaitForTheRewriteThatWasPlannedBefore(t *testing.T) {
+	brokertest.Run(t, func(t testing.TB) {
+		s := newContinuousSite(t)
+		b := s.start(t.TempDir())
+		b.Dial().CreateTopic("t", 1)
+		s.put(b, "t", "secret", "kept")
+		s.awaitBackup()
+		b.Stop()
+
+		b = s.start(b.DataDir(), "gregor.remote.backup.interval.ms", "3000")
+		kafkatest.Do[*kmsg.DeleteRecordsResponse](b.Dial(), 2, kafkatest.DeleteRecordsRequest("t", 0, 1))
+		first := s.awaitBackup().Time
+		s.setDefault(b, "gregor.backup.retention.ms", "0")
+		waittest.For(t, func() bool { return !s.has("secret") })
+		if took := time.Since(first); took >= 12*3*time.Second {
+			t.Errorf("the trimmed record has left the backup after %v", took)
+		}
+	})
 }
 
 func TestErasureReachesTheSegmentsThatARestoreHasLeft(t *testing.T) {
