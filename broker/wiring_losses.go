@@ -18,13 +18,18 @@ func (b *instance) findShortLogs(context.Context, *services) error {
 	c := lostend.Config{
 		Replicas: b.replicas, Dirs: b.store.Dirs, Tree: b.store.Tree, FS: b.fs, DataDir: b.store.DataDir(),
 		LastRun: b.store.LastRun, Settings: b.settings.Current,
-		BootID: lostend.MachineBootID, Missing: b.store.MissingLogs, InCluster: b.conf.InCluster(),
+		BootID: b.bootID(), Missing: b.store.MissingLogs, InCluster: b.conf.InCluster(),
 		StartMoved: b.maintenance.StartMoved, Jobs: b.jobs, Logger: b.logger, Now: b.clock.Stamp,
 	}
-	b.testHook.Visit(&c)
 	b.life.lostEnds = lostend.Open(c)
 	b.testHook.Visit(&b.life.lostEnds)
 	return nil
+}
+
+func (b *instance) bootID() lostend.BootID {
+	id := lostend.MachineBootID()
+	b.testHook.Visit(&id)
+	return id
 }
 
 // continueShortLogs lets those logs lead, and from then on the replicas that are elected uncleanly.

@@ -49,6 +49,7 @@ func (b *instance) prepareRefill(_ context.Context, s *services) error {
 	newRefiller := func() *refill.Refiller { // Tree and Dirs are not open yet
 		return &refill.Refiller{
 			Store: s.tiered.bucket, Tree: b.store.Tree, Dirs: b.store.Dirs, Settings: b.settings.Current, Logger: b.logger,
+			LastRun: b.store.LastRun, BootID: b.bootID(),
 		}
 	}
 	b.store.NotBackedUp = func(ctx context.Context, logs []logdir.Spec) ([]logdir.Spec, error) {

@@ -25,6 +25,49 @@ func (s *site) snapshot(dir string) (putBack func()) {
 	return func() { s.must(os.RemoveAll(dir), os.CopyFS(dir, os.DirFS(saved))) }
 }
 
+func (s *site) startOnBoot(dir, id string, more ...string) *brokertest.Broker {
+	b := brokertest.New(s.TB, broker.Config{}, dir, s.settings(more...)...)
+	brokertest.Replace(b, func(lostend.BootID) lostend.BootID { return lostend.BootID(id) })
+	return b.MustStart()
+}
+
+func TestPowerCutExplainsAShortLogAlsoIfSyncsAreOnAgain(t *testing.T) {
+	for _, c := range []struct {
+		name, nextBoot, flushMessages string
+		losses                        int
+	}{
+		{name: "power cut", nextBoot: "second", flushMessages: "1000"},
+		{name: "power cut and syncs since", nextBoot: "second", flushMessages: "1"},
+		{name: "same boot and syncs since", nextBoot: "first", flushMessages: "1", losses: 1},
+	} {
+		brokertest.Subtest(t, c.name, func(t testing.TB) {
+			s, dir := newContinuousSite(t), t.TempDir()
+			b := s.startOnBoot(dir, "first", "log.flush.interval.messages", "1000")
+			b.Dial().CreateTopic("t", 1)
+			b.Dial().CreateTopic("empty", 1)
+			s.put(b, "t", "a")
+			b.Kill()
+			putBack, empty := s.snapshot(filepath.Join(dir, "t-0")), s.snapshot(filepath.Join(dir, "empty-0"))
+			b = s.startOnBoot(dir, "first", "log.flush.interval.messages", "1000")
+			s.put(b, "t", "b")
+			s.put(b, "empty", "b")
+			s.awaitBackup()
+			b.Kill()
+			putBack()
+			empty()
+			s.must(os.Remove(filepath.Join(dir, "gregor-sync-points"))) // it is not synced either
+
+			b = s.startOnBoot(dir, c.nextBoot, "log.flush.interval.messages", c.flushMessages)
+			for topic, want := range map[string]string{"t": "[a b]", "empty": "[b]"} {
+				l := b.Partition(topic, 0).Log
+				s.want("records of "+topic, s.values(b, topic), want)
+				s.want("losses of "+topic, len(l.Losses()), c.losses)
+				s.want("offsets of "+topic+" are skipped", l.EndOffset() > 2, true)
+			}
+		})
+	}
+}
+
 func TestOldCopyOfAPartitionCatchesUpFromTheBucket(t *testing.T) {
 	brokertest.Run(t, func(t testing.TB) {
 		s, dir := newContinuousSite(t), t.TempDir()
@@ -47,12 +90,7 @@ func TestLogThatHasLostItsGapCatchesUpFromTheBucket(t *testing.T) {
 		boots := 0
 		boot := func() *brokertest.Broker {
 			boots++
-			b, id := brokertest.New(t, broker.Config{}, dir, s.settings()...), fmt.Sprint(boots)
-			brokertest.Replace(b, func(c lostend.Config) lostend.Config {
-				c.BootID = func() string { return id }
-				return c
-			})
-			return b.MustStart()
+			return s.startOnBoot(dir, fmt.Sprint(boots))
 		}
 		b := boot()
 		b.Dial().CreateTopic("t", 1, "flush.messages", "1000")

@@ -92,7 +92,7 @@ func (r *Refiller) openKnown(ctx context.Context, store objectstore.Store) (sour
 
 // catchUpOldCopy only appends to a log with records, because if it differs from the backup, nothing else may have them.
 func (r *Refiller) catchUpOldCopy(ctx context.Context, s source, t target, storedEnd int64) error {
-	if t.log.EndOffset() == 0 && !r.syncsLate(s, t.Topic) {
+	if t.log.EndOffset() == 0 && !r.mayLackUnsynced(s, t) {
 		return r.fillLost(ctx, s, t)
 	}
 	defer r.warnIfSkipped(t, storedEnd)
@@ -120,7 +120,7 @@ func (r *Refiller) catchUpOldCopy(ctx context.Context, s source, t target, store
 		return t.passOver(storedEnd, NotConnected)
 	}
 	r.logFilled(s, t, p)
-	if r.syncsLate(s, t.Topic) {
+	if r.mayLackUnsynced(s, t) {
 		return nil
 	}
 	if err := t.passOver(storedEnd, "the log was an old copy, and its backup ends there"); err != nil {
@@ -129,9 +129,13 @@ func (r *Refiller) catchUpOldCopy(ctx context.Context, s source, t target, store
 	return s.endTransactions(t.log, p)
 }
 
-// syncsLate reports whether any power cut can shorten the logs of a topic, which is then no damage.
-func (r *Refiller) syncsLate(s source, topic string) bool {
-	keys, err := s.Tree.Config(meta.TopicConfigPath(topic))
+// mayLackUnsynced reports whether a power cut can have shortened a log, which is then no damage. The last run knows of
+// one after which the syncs were turned on. It does not know of every other, such as one before a disk was absent.
+func (r *Refiller) mayLackUnsynced(s source, t target) bool {
+	if r.LastRun.PowerCut(t.TopicPartition, r.BootID) {
+		return true
+	}
+	keys, err := s.Tree.Config(meta.TopicConfigPath(t.Topic))
 	if err != nil {
 		return false
 	}

@@ -39,6 +39,8 @@ type Refiller struct {
 	Dirs     *logdir.Set
 	Settings func() *config.Server
 	Logger   *slog.Logger
+	LastRun  *lostend.LastRun
+	BootID   lostend.BootID
 
 	// Backups tells the scope and is told of damage, once it is set.
 	Backups atomic.Pointer[backup.Service]

@@ -298,10 +298,7 @@ func TestLaterLeaderKeepsThePositionBeforeATrimmedGap(t *testing.T) {
 }
 
 func onBoot(b *brokertest.Broker, id string) *brokertest.Broker {
-	brokertest.Replace(b, func(c lostend.Config) lostend.Config {
-		c.BootID = func() string { return id }
-		return c
-	})
+	brokertest.Replace(b, func(lostend.BootID) lostend.BootID { return lostend.BootID(id) })
 	return b
 }
 

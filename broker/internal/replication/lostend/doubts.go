@@ -74,11 +74,7 @@ func openDoubts(c Config) *doubts {
 
 // findDoubts adds the doubts of this start to those that earlier runs have left.
 func findDoubts(c Config, unsynced topicSet) map[logdir.TopicPartition]doubt {
-	all, last := map[logdir.TopicPartition]doubt{}, c.LastRun.note
-	crash := unproven
-	if last.Boot != c.BootID() {
-		crash = powerCut
-	}
+	all := map[logdir.TopicPartition]doubt{}
 	missing := map[logdir.TopicPartition]bool{}
 	for _, id := range c.Missing {
 		missing[id.TopicPartition] = true
@@ -88,10 +84,7 @@ func findDoubts(c Config, unsynced topicSet) map[logdir.TopicPartition]doubt {
 			if !skipsOffsets(t) || !slices.Contains(p.Leadership().Replicas, c.Replicas.NodeID()) {
 				continue
 			}
-			found := last.Doubts[t.Name][p.Index]
-			if unsynced.has(t.Name) {
-				found = max(found, crash)
-			}
+			found := c.LastRun.doubtOf(p.ID(), unsynced, c.BootID)
 			if missing[p.ID()] || hasUnknownEnd(p) {
 				found = max(found, unproven)
 			}
@@ -268,7 +261,7 @@ func (d *doubts) save() error {
 func (d *doubts) note() doubtsNote {
 	note := doubtsNote{Unsynced: *d.unsynced.Load(), Doubts: map[string]map[int32]doubt{}}
 	if len(note.Unsynced) > 0 {
-		note.Boot = cmp.Or(d.config.BootID(), unknownBoot) // which equals no later boot id
+		note.Boot = cmp.Or(d.config.BootID, unknownBoot) // which equals no later boot id
 	}
 	d.mu.Lock()
 	all := maps.Clone(d.all)

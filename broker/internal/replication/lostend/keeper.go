@@ -26,8 +26,7 @@ type Config struct {
 	DataDir  string
 	LastRun  *LastRun
 	Settings func() *config.Server
-	// BootID returns what changes when the machine restarts, or "" if that is not known.
-	BootID func() string
+	BootID   BootID
 	// Missing are the partitions without another replica whose logs the start has not found.
 	Missing   []logdir.Spec
 	InCluster bool

@@ -21,10 +21,13 @@ const (
 	unknownBoot   = "unknown"
 )
 
+// BootID changes when the machine restarts. It is empty if that is not known.
+type BootID string
+
 // MachineBootID returns the id that Linux gives to each of its starts, or "" on other systems.
-func MachineBootID() string {
+func MachineBootID() BootID {
 	id, _ := os.ReadFile("/proc/sys/kernel/random/boot_id")
-	return strings.TrimSpace(string(id))
+	return BootID(strings.TrimSpace(string(id)))
 }
 
 // topicSet has an entry for otherTopics if it holds the topics that it does not name. So the creation of a topic that
@@ -71,7 +74,7 @@ func (s topicSet) intersect(other topicSet) topicSet {
 // doubtsNote is the content of DoubtsFile.
 type doubtsNote struct {
 	// Boot is the machine's boot id while there are Unsynced topics.
-	Boot string `json:"boot,omitempty"`
+	Boot BootID `json:"boot,omitempty"`
 	// Unsynced are the topics that may have acknowledged records only in the page cache. Release 0.8 stores none.
 	Unsynced topicSet `json:"unsynced,omitempty"`
 	// Doubts are those that no run has resolved yet, by topic and partition.
@@ -130,6 +133,23 @@ func (r *LastRun) Unsynced(topic string) (unsynced, known bool) {
 		}
 	}
 	return r.note.Unsynced.has(topic), r.note.Unsynced != nil
+}
+
+// doubtOf returns what the file says of a log on this boot. unsynced are the topics that the run has not synced.
+func (r *LastRun) doubtOf(id logdir.TopicPartition, unsynced topicSet, boot BootID) doubt {
+	found := r.note.Doubts[id.Topic][id.Partition]
+	switch {
+	case !unsynced.has(id.Topic):
+		return found
+	case r.note.Boot == boot:
+		return max(found, unproven)
+	}
+	return max(found, powerCut)
+}
+
+// PowerCut reports whether the file shows that a power cut has met a log without syncs.
+func (r *LastRun) PowerCut(id logdir.TopicPartition, boot BootID) bool {
+	return r.doubtOf(id, r.note.Unsynced, boot) == powerCut
 }
 
 // unsyncedTopics returns the topics that the run has left with records that may be unsynced. If the file has such

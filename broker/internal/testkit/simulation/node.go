@@ -179,8 +179,8 @@ func (r *run) start(n *node) {
 		switch part := pointer.(type) {
 		case *network.Network:
 			*part = &watchedHost{Host: p.host, run: r, node: n, process: p, paused: &d.paused}
-		case *lostend.Config:
-			part.BootID = func() string { return boot }
+		case *lostend.BootID:
+			*part = lostend.BootID(boot)
 		case **store.Store:
 			(*part).BeforeWrite(d.writeRaft)
 		case *objectstore.Store:
