@@ -41,6 +41,13 @@ func (w *watermarks) note(key, value string) {
 	}
 }
 
+// reserve returns the free bytes of a disk at the stop watermark.
+func (w *watermarks) reserve() int64 {
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	return w.space.size.Load() * (100 - w.stop) / 100
+}
+
 // mayStop reports whether a full disk of a subject of space has been a reason to refuse writes since a time.
 func (w *watermarks) mayStop(subject string, since time.Time) bool {
 	w.mu.Lock()

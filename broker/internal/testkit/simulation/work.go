@@ -235,7 +235,11 @@ func (r *run) roomBeside(n *node, h *history) int64 {
 	}
 	used, passing := sizeBelow(n.disk.stored, n.logDirs[n.disk.logDirOf(n.partitionDir(h.partition))])
 	size := r.space.size.Load()
-	return size - used + passing - size/150 // indexes and the writes meanwhile need room too
+	room := size - used + passing - size/150 // indexes and the writes meanwhile need room too
+	if aside := room - r.watermarks.reserve(); max(aside, -aside) < size/200 {
+		return 0 // producers are about to be stopped, and only then may a copy take half of their reserve
+	}
+	return room
 }
 
 // isOwed reports whether the record is still there, and its job still has work in that replica. A copy may no longer
