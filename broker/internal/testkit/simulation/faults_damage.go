@@ -153,13 +153,24 @@ func (d *draw) sparesNoReplica(topic string) bool {
 
 // lowerMinISR lets a damaged replica leave the ISR to be rebuilt, as its broker asks. Any goroutine may call it.
 func (r *run) lowerMinISR(topic string) {
-	s := r.client.newSession(0)
-	defer s.close()
 	r.journal.printf("set min.insync.replicas=1 on %s", topic)
 	req := kafkatest.IncrementalAlterRequest(kmsg.ConfigResourceTypeTopic, topic, kafkatest.Set(minISR, "1"))
+	insist(r, req, alterCode)
+}
+
+// giveUpBelow repeats a deletion that a broker could not record, as health asks. Any goroutine may call it.
+func (r *run) giveUpBelow(h *history, offset int64) {
+	r.journal.printf("give up the records of %s below %d", h.name, offset)
+	insist(r, kafkatest.DeleteRecordsRequest(h.topic, h.index, offset), trimCode)
+}
+
+// insist sends a request to one node after the other until it succeeds.
+func insist[R kmsg.Response](r *run, req kmsg.Request, code func(R) int16) {
+	s := r.client.newSession(0)
+	defer s.close()
 	for r.sleep(time.Second) {
-		resp, err := ask[*kmsg.IncrementalAlterConfigsResponse](r.ctx, s, s.anyNode(), operatorTimeout, req)
-		if err == nil && alterCode(resp) == 0 {
+		resp, err := ask[R](r.ctx, s, s.anyNode(), operatorTimeout, req)
+		if err == nil && code(resp) == 0 {
 			return
 		}
 	}

@@ -195,7 +195,7 @@ func (r *run) topicsWithSetbacksOn(subject problem.Subject) (topics []*drawnTopi
 func (r *run) isNearlyFull(p problem.Problem) bool {
 	n := r.nodeOf(p.Subject)
 	return n != nil && r.draw.isTight() && slices.ContainsFunc(n.logDirs, func(logDir string) bool {
-		used, _ := sizeBelow(n.disk.stored, logDir)
+		used, _ := n.disk.stored.Size(logDir, isPassing)
 		return used*100 >= r.space.size.Load()*nearlyFullPercent
 	})
 }
@@ -225,10 +225,10 @@ func (r *run) mayStopForCopy(n *node) bool {
 // replica.
 func (n *node) fullest() (used, live, largest int64) {
 	for _, logDir := range n.logDirs {
-		all, passing := sizeBelow(n.disk.stored, logDir)
+		all, passing := n.disk.stored.Size(logDir, isPassing)
 		used, live = max(used, all), max(live, all-passing)
 		for _, dir := range n.directories() {
-			size, _ := sizeBelow(n.disk.stored, filepath.Join(logDir, dir))
+			size, _ := n.disk.stored.Size(filepath.Join(logDir, dir), isPassing)
 			largest = max(largest, size)
 		}
 	}

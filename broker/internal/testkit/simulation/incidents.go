@@ -65,8 +65,8 @@ type incident struct {
 	replicas []string
 	// syncedEnds has, for the end of a process, the offset up to which each replica of a drawn topic was synced.
 	syncedEnds map[string]int64
-	// endedFull says that a process has ended on a full disk.
-	endedFull bool
+	// localStarts has, for a process that has ended on a full disk, the first local offset of each such replica.
+	localStarts map[string]int64
 	// injected says that it is a fault of the draw, and not the result of one.
 	injected bool
 	// ended is when the fault has ended, and healed when its last effect is over. Both are zero until they are known.
@@ -226,9 +226,24 @@ func (r *run) noteEnd(n *node) {
 	}
 	i := r.incidents.add(&incident{
 		causes: causes, node: n.name(), replicas: n.directories(), syncedEnds: r.syncedEnds(n),
-		endedFull: r.causesOn(n.name())&byFullDisk != 0,
+		localStarts: r.localStartsIfFull(n),
 	})
 	n.down = &downtime{incident: i, boots: n.process.boots, synced: n.process.hasSyncedAll}
+}
+
+// localStartsIfFull returns nil unless a disk of the node is full.
+func (r *run) localStartsIfFull(n *node) map[string]int64 {
+	if r.causesOn(n.name())&byFullDisk == 0 {
+		return nil
+	}
+	starts := map[string]int64{}
+	for _, h := range r.histories() {
+		if names, _ := n.segments(h.partition); len(names) > 0 { // a node without the replica has none
+			base := strings.TrimSuffix(filepath.Base(names[0]), ".log")
+			starts[h.partition.String()], _ = strconv.ParseInt(base, 10, 64) // a name that is no offset counts as 0
+		}
+	}
+	return starts
 }
 
 // noteStart is called before a process starts. Only now is it known whether the machine has restarted.

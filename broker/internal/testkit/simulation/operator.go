@@ -118,13 +118,14 @@ func (r *run) trim(histories []*history) {
 		r.journal.printf("trim %s to offset %d", h.name, offset)
 		req := kafkatest.DeleteRecordsRequest(h.topic, h.index, offset)
 		req.TimeoutMillis = int32((operatorTimeout - shortTimeout).Milliseconds())
-		code := func(resp *kmsg.DeleteRecordsResponse) int16 { return resp.Topics[0].Partitions[0].ErrorCode }
-		if d := describe(m, h.partition); attempt(r, r.node(d.Leader), req, code) {
+		if d := describe(m, h.partition); attempt(r, r.node(d.Leader), req, trimCode) {
 			h.epochWithTrims.Store(&d.LeaderEpoch)
 			h.confirmTrim(offset, requested)
 		}
 	}
 }
+
+func trimCode(resp *kmsg.DeleteRecordsResponse) int16 { return resp.Topics[0].Partitions[0].ErrorCode }
 
 // someKey returns one of the keys that have an effect. Those that are drawn more often are also changed more often.
 func (r *run) someKey(keys []drawnKey) (name, value string) {

@@ -9,7 +9,6 @@ import (
 	"time"
 
 	"gregor/log/vfs"
-	"gregor/log/vfs/crashfs"
 	"gregor/log/vfs/faultfs"
 )
 
@@ -80,11 +79,6 @@ func isPassing(name string) bool {
 	})
 }
 
-// sizeBelow adds up the files below a directory. A file that has been removed counts no longer, even if it is open.
-func sizeBelow(files *crashfs.FS, dir string) (used, passing int64) {
-	return files.Size(dir, isPassing)
-}
-
 // logDirOf returns the index of the log directory that has a file, or 0.
 func (d *disk) logDirOf(name string) int {
 	return max(0, slices.IndexFunc(d.logDirs, func(dir string) bool {
@@ -105,7 +99,7 @@ func (d *disk) measure(logDir int) int64 { return d.measureWith(logDir, 0) }
 
 // measureWith is measure for a disk that is asked to keep further bytes.
 func (d *disk) measureWith(logDir int, wanted int64) int64 {
-	used, passing := sizeBelow(d.stored, d.logDirs[logDir])
+	used, passing := d.stored.Size(d.logDirs[logDir], isPassing)
 	if d.isFaulty() {
 		passing = 0 // the broker may be unable to remove them
 	}

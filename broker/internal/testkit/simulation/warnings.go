@@ -25,6 +25,7 @@ var ErrUnexplainedWarning = errors.New("a warning without a cause")
 const (
 	leavesTheISR      = "replica is damaged and leaves the ISR"
 	copiedAgain       = "replica is set aside and copied from its leader again"
+	notListed         = "remote records are not listed"
 	newerThanMetadata = "log may be newer than the metadata and is set aside"
 )
 
@@ -181,6 +182,10 @@ func (r *run) actOn(w warning) {
 		if r.draw.sparesNoReplica(w.topic()) {
 			go r.lowerMinISR(w.topic())
 		}
+	case w.is(notListed):
+		if h, ends := r.historyOf(w.partition()), r.endsOnFullDisk(w["on"], w.partition()); h != nil && ends != nil {
+			go r.giveUpBelow(h, ends[len(ends)-1].localStarts[w.partition()])
+		}
 	}
 }
 
@@ -219,7 +224,8 @@ func (r *run) isExcused(w warning) bool {
 	switch {
 	case w.is("client keeps being refused", "write refused"):
 		return r.mayRefuse(w)
-	case w.is("replica is damaged", leavesTheISR) && w.failsWith(log.ErrStartDisputed), w.is(copiedAgain):
+	case w.is("replica is damaged", leavesTheISR) && w.failsWith(log.ErrStartDisputed),
+		w.is(copiedAgain, notListed):
 		return excuses(unrecordedDeletion, r.mayLackLogStart(node, w.partition()))
 	case w.is("log lacks records"):
 		// The start after that has noted what the replica lacks, and this one finds the note.
@@ -321,11 +327,14 @@ func (r *run) awaitsRestart(n *node) bool {
 // mayLackLogStart reports whether a node may have deleted segments of a partition on a full disk, and has ended before
 // it could write the new log start. Nothing then distinguishes that deletion from removed files.
 func (r *run) mayLackLogStart(node, partition string) bool {
-	hasEnded := r.incidents.find(func(i *incident) bool {
-		return i.node == node && i.endedFull && i.isPresent() && slices.Contains(i.replicas, partition)
-	}) != nil
 	h := r.historyOf(partition)
-	return hasEnded && (h == nil || h.mayHaveMovedStart())
+	return r.endsOnFullDisk(node, partition) != nil && (h == nil || h.mayHaveMovedStart())
+}
+
+func (r *run) endsOnFullDisk(node, partition string) []incident {
+	return r.incidents.find(func(i *incident) bool {
+		return i.node == node && i.localStarts != nil && i.isPresent() && slices.Contains(i.replicas, partition)
+	})
 }
 
 // hasJustBeenReset reports whether a connection of a node was reset so lately that the node may still warn of it.

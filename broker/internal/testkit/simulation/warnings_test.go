@@ -52,7 +52,7 @@ func TestAWarningNeedsItsCauseOnItsNode(t *testing.T) {
 	healed.healed = time.Now().Add(-time.Second)
 	full := incident{causes: byFullDisk, node: "node1", injected: true}
 	fullCrash := crash
-	fullCrash.endedFull = true
+	fullCrash.localStarts = map[string]int64{}
 	other := incident{causes: byOutage, node: "node2", replicas: []string{"b-0"}}
 	holder := incident{causes: byOutage, node: "node2", replicas: []string{"__remote_log_metadata-0"}}
 	damage := incident{causes: byDamage, node: "node1", healed: time.Now().Add(-time.Minute)}

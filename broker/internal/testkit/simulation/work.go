@@ -233,7 +233,7 @@ func (r *run) roomBeside(n *node, h *history) int64 {
 	if !r.draw.isTight() {
 		return math.MaxInt64
 	}
-	used, passing := sizeBelow(n.disk.stored, n.logDirs[n.disk.logDirOf(n.partitionDir(h.partition))])
+	used, passing := n.disk.stored.Size(n.logDirs[n.disk.logDirOf(n.partitionDir(h.partition))], isPassing)
 	size := r.space.size.Load()
 	room := size - used + passing - size/150 // indexes and the writes meanwhile need room too
 	if aside := room - r.watermarks.reserve(); max(aside, -aside) < size/200 {

@@ -149,7 +149,7 @@ func (r *Reader) Segment(p *replica.Partition, offset int64) (replica.RemoteSegm
 	}
 	if offset >= p.Log.StartOffset() && r.damageWarnings.Allow() {
 		r.config.Logger.Error("remote records are not listed, although their objects may be in the bucket; "+
-			"gregor health names the offsets and the fix", "error", err)
+			"gregor health names the offsets and the fix", "partition", p.ID().String(), "error", err)
 	}
 	return s, damageError{err}
 }
