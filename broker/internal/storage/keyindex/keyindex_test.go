@@ -229,6 +229,18 @@ func TestAMovedLog(t *testing.T) {
 	m.wantRead("a", 1)
 }
 
+func TestALogThatIsDeletedDuringABuildIsNoFailure(t *testing.T) {
+	m := newModel(t, crashfs.New())
+	m.writeKeys("a", "b")
+	m.DiskFull = func(string) bool { // the last step before the build
+		m.builder.source.pace = m.log.Delete
+		return false
+	}
+	if m.catchUp(); m.failure != nil {
+		t.Error(m.failure)
+	}
+}
+
 // FuzzFile changes a chunk with many buckets. It must give the same answer or none.
 func FuzzFile(f *testing.F) {
 	const n = 600

@@ -180,6 +180,9 @@ func (x *segmentIndex) write(b []byte, at int64) error {
 	if errors.Is(err, fs.ErrNotExist) {
 		file, err = x.fs.Create(x.path())
 	}
+	if errors.Is(err, fs.ErrNotExist) {
+		return errGone // the log has just been deleted or moved
+	}
 	if err != nil {
 		return err
 	}
