@@ -80,6 +80,8 @@ func (r *run) beginRemovedFile(n *node) func() {
 func (r *run) beginRemovedDirectory(n *node) func() {
 	for _, dir := range n.logDirs {
 		r.check(errors.Join(n.disk.stored.RemoveAll(dir), os.RemoveAll(dir)))
+		// A power cut could otherwise bring back partitions without their cluster id, which the node must refuse.
+		r.check(n.disk.stored.SyncDir(filepath.Dir(dir)))
 	}
 	if r.isAlone() && r.sleep(noticeTime) && !n.asksForRestart() {
 		r.failf("%s has not noticed within %v that its directory is gone", n.name(), noticeTime)
