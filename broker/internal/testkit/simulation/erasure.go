@@ -167,6 +167,9 @@ func (e erasedRecord) staysWithMarker(segment []byte) bool {
 
 // mayStayIn reports whether the manual lists a file among the other copies of the record.
 func (e erasedRecord) mayStayIn(path string) bool {
+	if filepath.Base(path) == commitLogName+".stale" {
+		return true // the warning with which it was set aside has needed a cause
+	}
 	dir := filepath.Base(filepath.Dir(path))
 	if target := e.topic.settings[deliverTo]; target != "" {
 		if strings.HasPrefix(dir, target+"-") || filepath.Base(path) == commitLogName {
