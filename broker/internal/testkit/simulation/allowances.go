@@ -25,6 +25,7 @@ type watermarks struct {
 
 	mu           sync.Mutex
 	stop, delete int64 // in percent; delete is 0 while it is off
+	latestStop   int64 // the stop watermark that was set last
 }
 
 // note takes a broker setting before it is set.
@@ -35,7 +36,7 @@ func (w *watermarks) note(key, value string) {
 	switch {
 	case percent == 0:
 	case key == stopPercent:
-		w.stop = min(w.stop, percent)
+		w.stop, w.latestStop = min(w.stop, percent), percent
 	case key == deletePercent && (w.delete == 0 || percent < w.delete):
 		w.delete = percent
 	}
@@ -45,7 +46,7 @@ func (w *watermarks) note(key, value string) {
 func (w *watermarks) reserve() int64 {
 	w.mu.Lock()
 	defer w.mu.Unlock()
-	return w.space.size.Load() * (100 - w.stop) / 100
+	return w.space.size.Load() * (100 - w.latestStop) / 100
 }
 
 // mayStop reports whether a full disk of a subject of space has been a reason to refuse writes since a time.

@@ -157,20 +157,21 @@ func (d *draw) sparesNoReplica(topic string) bool {
 func (r *run) lowerMinISR(topic string) {
 	r.journal.printf("set min.insync.replicas=1 on %s", topic)
 	req := kafkatest.IncrementalAlterRequest(kmsg.ConfigResourceTypeTopic, topic, kafkatest.Set(minISR, "1"))
-	insist(r, req, alterCode)
+	insist(r, req, alterCode, func() bool { return true })
 }
 
 // giveUpBelow repeats a deletion that a broker could not record, as health asks. Any goroutine may call it.
 func (r *run) giveUpBelow(h *history, offset int64) {
 	r.journal.printf("give up the records of %s below %d", h.name, offset)
-	insist(r, kafkatest.DeleteRecordsRequest(h.topic, h.index, offset), trimCode)
+	exists := func() bool { return r.historyOf(h.partition.String()) == h } // a new topic may take its name
+	insist(r, kafkatest.DeleteRecordsRequest(h.topic, h.index, offset), trimCode, exists)
 }
 
-// insist sends a request to one node after the other until it succeeds.
-func insist[R kmsg.Response](r *run, req kmsg.Request, code func(R) int16) {
+// insist sends a request to one node after the other until it succeeds, or is no longer wanted.
+func insist[R kmsg.Response](r *run, req kmsg.Request, code func(R) int16, isWanted func() bool) {
 	s := r.client.newSession(0)
 	defer s.close()
-	for r.sleep(time.Second) {
+	for r.sleep(time.Second) && isWanted() {
 		resp, err := ask[R](r.ctx, s, s.anyNode(), operatorTimeout, req)
 		if err == nil && code(resp) == 0 {
 			return

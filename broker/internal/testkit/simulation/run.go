@@ -197,7 +197,7 @@ func newWorld(o Options) *world {
 	w := &world{options: o, random: rand.New(rand.NewPCG(o.Seed, 0)), logDirs: 1, hasStore: o.Application}
 	w.space = &space{subjects: map[string]*fullness{}}
 	w.symptoms = symptoms()
-	w.watermarks = &watermarks{space: w.space, stop: 97}
+	w.watermarks = &watermarks{space: w.space, stop: 97, latestStop: 97}
 	for key, value := range o.Settings {
 		w.watermarks.note(key, value)
 	}

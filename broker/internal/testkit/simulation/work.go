@@ -237,7 +237,7 @@ func (r *run) roomBeside(n *node, h *history) int64 {
 	size := r.space.size.Load()
 	room := size - used + passing - size/150 // indexes and the writes meanwhile need room too
 	if aside := room - r.watermarks.reserve(); max(aside, -aside) < size/200 {
-		return 0 // producers are about to be stopped, and only then may a copy take half of their reserve
+		return 0 // a copy leaves producers their reserve and a margin, until live data has reached that margin
 	}
 	return room
 }
