@@ -3,6 +3,7 @@ package zookeeper
 import (
 	"context"
 	"errors"
+	"strings"
 	"syscall"
 	"testing"
 	"time"
@@ -76,18 +77,18 @@ func endAt(ctx context.Context, b *harness.Broker) error {
 func TestRestartWhileZooKeeperRestarts(t *testing.T) {
 	t.Parallel()
 	keeper := peer.StartZooKeeper(t)
-	b := harness.Start(t, harness.Config{Set: onZooKeeper(keeper.Addr+"/restarts", 7)})
+	settings := onZooKeeper(keeper.Addr+"/restarts", 7, "zookeeper.session.timeout.ms=18000")
+	b := harness.Start(t, harness.Config{Set: settings})
 	b.Kill(t)
-	restarted := make(chan struct{})
-	go func() {
-		defer close(restarted)
-		time.Sleep(4 * time.Second)
-		keeper.Kill(t)
-		time.Sleep(time.Second)
-		keeper.Up(t)
-	}()
-	began := time.Now()
-	b.Up(t)
-	t.Logf("the start took %v", time.Since(began).Round(100*time.Millisecond))
-	<-restarted
+	b.Relaunch(t)
+	poll.True(t, "the start to find its earlier session", func() bool {
+		return strings.Contains(b.Log(), "waiting for the end of an older session")
+	})
+	keeper.Kill(t)
+	time.Sleep(12 * time.Second) // with a whole session, that is longer than the broker's first wait
+	keeper.Up(t)
+	b.AwaitReady(t)
+	if !strings.Contains(b.Log(), "the older session has its whole timeout again") {
+		t.Error("the broker has not had to wait once more")
+	}
 }
