@@ -1,6 +1,7 @@
 package integration_test
 
 import (
+	"bytes"
 	"fmt"
 	"os"
 	"path/filepath"
@@ -42,7 +43,8 @@ func TestOnlySyncedRecordsAreCalledCorrupt(t *testing.T) {
 
 			segment, err := os.OpenFile(filepath.Join(l.Dir(), name), os.O_WRONLY, 0)
 			brokertest.Must(t, err)
-			_, err = segment.Write(make([]byte, len(records)))
+			// With zeros, the check for truncated files would take the log offline within a second.
+			_, err = segment.Write(bytes.Repeat([]byte{0xff}, len(records)))
 			brokertest.Must(t, err, segment.Close())
 			kafkatest.WantCode(t, "the first fetch", c.Fetch("a", 0, 0, 0).ErrorCode, kerr.KafkaStorageError)
 			waittest.Until(t, func() error { return waittest.Equal(c.Fetch("a", 0, 0, 0).ErrorCode, want.Code) })
