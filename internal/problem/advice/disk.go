@@ -39,6 +39,8 @@ type Disk struct {
 	Largest Shape // of the largest topic
 	// Borrowed says that only the copy of a running compaction or trim fills the disk.
 	Borrowed bool
+	// Removing says that deleted files take the needed space. Snapshots or readers can keep it from coming back.
+	Removing bool
 }
 
 // FilledByOthers reports whether files other than the logs are the main cause.
@@ -50,6 +52,9 @@ func (d Disk) Fix() string {
 	switch {
 	case d.Borrowed:
 		return "a compaction or a trim has borrowed the room for a copy, and gives back more; wait until it is done"
+	case d.Removing:
+		d.Removing = false
+		return "deleted files are being removed, so wait a minute. If writes have not resumed by then: " + d.Fix()
 	case !d.FilledByOthers():
 		return d.topicFix()
 	case d.Topics < d.Needed:

@@ -21,6 +21,8 @@ func (d *disk) describeStop(usage vfs.Usage, m marks) {
 	}
 	stop := &Stop{Usage: usage, ResumeFree: m.resume, borrowed: a.lent > 0 && usage.Free-a.firm+a.lent >= m.resume}
 	stop.Free = max(usage.Free-a.firm, 0) // a loan counts as written
+	deleted := a.held + a.settling
+	stop.removing = deleted > 0 && usage.Free+max(d.overhang.bytes, 0)+deleted >= m.resume
 	if d.stop != nil && time.Since(d.ranked) < rankAfter {
 		stop.logs = d.stop.logs
 	} else {

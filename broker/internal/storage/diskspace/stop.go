@@ -22,6 +22,7 @@ type Stop struct {
 	ResumeFree int64 // the free bytes from which it takes them again
 
 	borrowed bool // without the jobs that repay, it would take records
+	removing bool // likewise without the deleted files
 	logs     logSizes
 }
 
@@ -56,7 +57,8 @@ func (t topicSize) shape(needed int64) advice.Shape {
 // Use says what fills the file system, and what has to go for writes to resume. Only visible topics count as largest.
 func (s *Stop) Use(visible func(topic string) bool) advice.Disk {
 	use := advice.Disk{
-		Needed: s.ResumeFree - s.Free, Topics: s.logs.deletable, Other: s.logs.other(s.Usage), Borrowed: s.borrowed,
+		Needed: s.ResumeFree - s.Free, Topics: s.logs.deletable, Other: s.logs.other(s.Usage),
+		Borrowed: s.borrowed, Removing: s.removing,
 	}
 	for _, t := range s.logs.largest {
 		if !t.internal && visible(t.name) {
