@@ -100,6 +100,7 @@ func (w *world) startDrawn(d *draw) *run {
 // fillDisks waits until the writers have filled one disk to the level of the draw.
 func (r *run) fillDisks() {
 	defer r.filling.Store(false)
+	defer func() { r.filledAt.Store(time.Now().UnixNano()) }()
 	for began := time.Now(); r.filling.Load() && time.Since(began) < fillTime && r.sleep(fillPause); {
 		for _, n := range r.nodes {
 			for i := range n.logDirs {
@@ -112,6 +113,12 @@ func (r *run) fillDisks() {
 			}
 		}
 	}
+}
+
+// hasJustFilled reports whether the writers fill the disks, or have stopped so lately that a broker may still be removing
+// the deleted files that they have outrun. They write several percent of a disk in a millisecond.
+func (r *run) hasJustFilled() bool {
+	return r.filling.Load() || time.Since(time.Unix(0, r.filledAt.Load())) < time.Second
 }
 
 // play runs the steps of a round, lets its faults end, and checks the cluster.

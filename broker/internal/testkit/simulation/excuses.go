@@ -26,6 +26,7 @@ const (
 	otherLeader       excuse = "a new or a deposed leader lacks the earlier batches of a producer"
 	leftToRetention   excuse = "a node that has restarted leaves trimmed records to retention"
 	starvedStop       excuse = "a node with two percent of a CPU is killed before its stop is complete"
+	outrunRemoval     excuse = "the first writes fill a disk faster than its deleted files are removed"
 	workOnFullDisk    excuse = "a full disk stops a replica before retention or compaction is done"
 
 	// These are about warnings.
@@ -57,6 +58,7 @@ func allExcuses() (names []string) {
 		movedAfterCrash, idleConnection, trimmedWaiting, overtakenConsumer, loweredSegments, tinyOffsetSegments,
 		earlyDeletion, workOnFullDisk, jobWithoutRoom, compactedQueue, movedReplicaGone, remoteMetadataAway,
 		lostStillStored, forgottenProducer, datedByWrongClock, otherLeader, leftToRetention, starvedStop, borrowedRoom,
+		outrunRemoval,
 	} {
 		names = append(names, string(e))
 	}

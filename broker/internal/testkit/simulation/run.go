@@ -171,8 +171,9 @@ type run struct {
 	startedAt sync.Map
 	// machines has a copy of each node with the disk of its last process, by its name.
 	machines sync.Map
-	filling  atomic.Bool // the writers fill the disks
-	checking atomic.Bool // the slow consumers must not pause
+	filling  atomic.Bool  // the writers fill the disks
+	filledAt atomic.Int64 // in Unix nanoseconds
+	checking atomic.Bool  // the slow consumers must not pause
 	// consumersByID has each *consumer by its client id.
 	consumersByID sync.Map
 	// setAsideAt has when each node has last set records aside, and when each replica was set aside as a whole.

@@ -340,7 +340,8 @@ func (w *writer) mayBeRefused(p *pending, err error) bool {
 		leader := fmt.Sprint("node", w.leader)
 		hasFault := w.run.incidents.present(leader)&(byDiskError|byStall|byFullDisk|byDamage) != 0
 		return hasFault || w.run.watermarks.mayStop(leader, time.Now()) ||
-			w.run.journal.excuses(borrowedRoom, w.run.mayStopForCopy(w.run.machine(leader)))
+			w.run.journal.excuses(borrowedRoom, w.run.mayStopForCopy(w.run.machine(leader))) ||
+			w.run.journal.excuses(outrunRemoval, w.run.hasJustFilled() && w.run.space.hasOverflowed(leader))
 	case errors.Is(err, kerr.RecordListTooLarge):
 		return p.size > w.history.allowed.largestValues()
 	case errors.Is(err, kerr.OutOfOrderSequenceNumber):
