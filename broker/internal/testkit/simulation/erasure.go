@@ -111,13 +111,20 @@ func (r *run) searchDisks(erased map[string]erasedRecord) error {
 	for _, n := range r.nodes {
 		for _, f := range r.files(n) {
 			for _, name := range namesIn(f.content) {
-				if e, found := erased[name]; found && !e.mayStayIn(f.path) {
+				if e, found := erased[name]; found && !e.mayStayIn(f.path) && !r.isDamagedCommitLog(n, f.path) {
 					return fmt.Errorf("%w: %s has record %q in %s", ErrNotErased, n.name(), name, f.path)
 				}
 			}
 		}
 	}
 	return nil
+}
+
+// isDamagedCommitLog reports whether a file is a commit log that was set aside, on a node that has had damage.
+// It stays until an operator deletes it.
+func (r *run) isDamagedCommitLog(n *node, path string) bool {
+	isSetAside := filepath.Base(path) == commitLogName+".stale"
+	return r.journal.excuses(staleCommitLog, isSetAside && r.incidents.ever(byDamage, n.name()))
 }
 
 // mayBeLeftToRetention reports whether the restart of a replica may have made the trim of a record look like retention,
@@ -167,9 +174,6 @@ func (e erasedRecord) staysWithMarker(segment []byte) bool {
 
 // mayStayIn reports whether the manual lists a file among the other copies of the record.
 func (e erasedRecord) mayStayIn(path string) bool {
-	if filepath.Base(path) == commitLogName+".stale" {
-		return true // the warning with which it was set aside has needed a cause
-	}
 	dir := filepath.Base(filepath.Dir(path))
 	if target := e.topic.settings[deliverTo]; target != "" {
 		if strings.HasPrefix(dir, target+"-") || filepath.Base(path) == commitLogName {

@@ -27,6 +27,7 @@ const (
 	leftToRetention   excuse = "a node that has restarted leaves trimmed records to retention"
 	starvedStop       excuse = "a node with two percent of a CPU is killed before its stop is complete"
 	outrunRemoval     excuse = "the first writes fill a disk faster than its deleted files are removed"
+	staleCommitLog    excuse = "a damaged commit log keeps deleted records until the operator deletes it"
 	workOnFullDisk    excuse = "a full disk stops a replica before retention or compaction is done"
 
 	// These are about warnings.
@@ -58,7 +59,7 @@ func allExcuses() (names []string) {
 		movedAfterCrash, idleConnection, trimmedWaiting, overtakenConsumer, loweredSegments, tinyOffsetSegments,
 		earlyDeletion, workOnFullDisk, jobWithoutRoom, compactedQueue, movedReplicaGone, remoteMetadataAway,
 		lostStillStored, forgottenProducer, datedByWrongClock, otherLeader, leftToRetention, starvedStop, borrowedRoom,
-		outrunRemoval,
+		outrunRemoval, staleCommitLog,
 	} {
 		names = append(names, string(e))
 	}

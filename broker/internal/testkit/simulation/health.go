@@ -24,6 +24,9 @@ const locksQuietTime = 45 * time.Second
 // refusalTime is how long health reports a refused write.
 const refusalTime = 5 * time.Minute
 
+// repairTime is how long health reports a repaired segment.
+const repairTime = time.Hour
+
 // nearlyFullPercent is a little below the level from which health reports disk_space.
 const nearlyFullPercent = 85
 
@@ -133,8 +136,11 @@ func problemCauses() map[problem.Kind]func(*run, problem.Problem) bool {
 
 		problem.DiskSpace: (*run).isNearlyFull, problem.JobStalled: (*run).mayLackRoom,
 		problem.CompactionStalled: (*run).mayLackRoom, problem.RetentionStalled: (*run).mayLackRoom,
-		problem.RepairedSegment: nodeHasHad(byDamage), problem.MovedReplicasKept: nodeHasHad(byCrash | byStall),
-		problem.RecordsSetAside: followsALoss, problem.MissingOffsets: followsALoss,
+		problem.RepairedSegment: (*run).mayHaveJustRepaired,
+		// Only an operator ends these, by deleting or accepting what they report.
+		problem.MovedReplicasKept: nodeHasHad(byCrash | byStall),
+		problem.RecordsSetAside:   followsALoss, problem.MissingOffsets: followsALoss,
+
 		problem.UnreadDeleted: (*run).mayLoseUnread, problem.UnreadExpiring: (*run).mayLoseUnread,
 		// Health reports this for ten minutes. It began with a warning, which has needed an outage as its cause.
 		problem.QueueLocksExpire: (*run).haveLocksStoppedExpiring,
@@ -158,6 +164,14 @@ func problemCauses() map[problem.Kind]func(*run, problem.Problem) bool {
 		// The group of the readers commits made-up offsets, at a pace of its own.
 		problem.GroupSlow: func(_ *run, p problem.Problem) bool { return p.Subject == problem.Group(readertest.Group) },
 	}
+}
+
+// mayHaveJustRepaired reports whether the node of a problem has had damage within repairTime.
+func (r *run) mayHaveJustRepaired(p problem.Problem) bool {
+	return r.incidents.find(func(i *incident) bool {
+		isRecent := i.isOpen() || time.Since(i.healed) < repairTime
+		return i.causes&byDamage != 0 && i.concerns("node"+p.Subject.Name) && isRecent
+	}) != nil
 }
 
 // shareARack reports whether two replicas are in one rack, or the three voters must be.
