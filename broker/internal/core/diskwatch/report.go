@@ -60,7 +60,7 @@ func (c Cause) fix() string {
 	case NoInodes:
 		return shortage.FixInodes
 	case Watermark:
-		return "if the broker has logged that a compaction or a trim has borrowed the room, wait until it is done. " +
+		return "if the broker has logged that you should wait for a copy or for deleted files, do that first. " +
 			"Otherwise, " + advice.FreeDisk
 	case NoSpace:
 		return advice.FreeDisk
