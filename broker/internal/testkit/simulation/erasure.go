@@ -35,6 +35,7 @@ type erasedRecord struct {
 	topic   *drawnTopic
 	deleted bool  // with its topic, rather than by a trim or a tombstone
 	mayStay bool  // see mayBeLeftToRetention
+	isLost  bool  // in a gap that the log start has not passed
 	trimEnd int64 // the highest offset of an acknowledged trim of its partition
 }
 
@@ -89,8 +90,11 @@ func (r *run) erasedRecords() map[string]erasedRecord {
 				// A retry may have stored the record again above the trim or the tombstone.
 				if deleted || (!e.repeatable && (e.trimmed || (hasDeadline && h.isErasedByTombstone(e)))) {
 					name := fmt.Sprint(h.name, " ", e.number)
-					mayStay := !deleted && r.mayBeLeftToRetention(h, e)
-					erased[name] = erasedRecord{topic: t, deleted: deleted, mayStay: mayStay, trimEnd: h.trimConfirmed}
+					erased[name] = erasedRecord{
+						topic: t, deleted: deleted, trimEnd: h.trimConfirmed,
+						mayStay: !deleted && r.mayBeLeftToRetention(h, e),
+						isLost:  !deleted && h.start <= e.offset && e.offset < h.setbacks.lostBelow,
+					}
 				}
 			}
 			h.mu.Unlock()
@@ -140,6 +144,7 @@ func (r *run) mayBeLeftToRetention(h *history, e *entry) bool {
 // erased record in the backup.
 func (r *run) searchStore(erased map[string]erasedRecord) error {
 	isKept := func(name string) bool { return erased[name].topic == nil }
+	isLost := func(name string) bool { return erased[name].isLost }
 	for _, key := range r.store.Keys() {
 		object, err := r.store.Get(r.ctx, key, 0, -1)
 		if err != nil {
@@ -154,7 +159,10 @@ func (r *run) searchStore(erased map[string]erasedRecord) error {
 			})
 			content = nil // it keeps no record for the sake of a marker
 		}
-		if len(names) > 0 && !slices.ContainsFunc(names, isKept) && !erased[names[0]].staysWithMarker(content) {
+		if len(names) == 0 || slices.ContainsFunc(names, isKept) || erased[names[0]].staysWithMarker(content) {
+			continue
+		}
+		if !r.journal.excuses(trimEndsInGap, slices.ContainsFunc(names, isLost)) {
 			return fmt.Errorf("%w: the store has record %q in %s", ErrNotErased, names[0], key)
 		}
 	}

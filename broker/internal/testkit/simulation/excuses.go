@@ -28,6 +28,7 @@ const (
 	starvedStop       excuse = "a node with two percent of a CPU is killed before its stop is complete"
 	outrunRemoval     excuse = "the first writes fill a disk faster than its deleted files are removed"
 	staleCommitLog    excuse = "a damaged commit log keeps deleted records until the operator deletes it"
+	trimEndsInGap     excuse = "the store keeps lost records until the log start has passed their gap"
 	workOnFullDisk    excuse = "a full disk stops a replica before retention or compaction is done"
 
 	// These are about warnings.
@@ -59,7 +60,7 @@ func allExcuses() (names []string) {
 		movedAfterCrash, idleConnection, trimmedWaiting, overtakenConsumer, loweredSegments, tinyOffsetSegments,
 		earlyDeletion, workOnFullDisk, jobWithoutRoom, compactedQueue, movedReplicaGone, remoteMetadataAway,
 		lostStillStored, forgottenProducer, datedByWrongClock, otherLeader, leftToRetention, starvedStop, borrowedRoom,
-		outrunRemoval, staleCommitLog,
+		outrunRemoval, staleCommitLog, trimEndsInGap,
 	} {
 		names = append(names, string(e))
 	}
